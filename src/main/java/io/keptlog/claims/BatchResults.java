@@ -46,8 +46,7 @@ final class BatchResults {
      *
      * @param nextOffset null if the window has no further ones
      */
-    private record Awaited(
-            long[] offsets, @Nullable Long nextOffset, ResultIndex index, long readEnd, long nowMillis) {
+    private record Awaited(long[] offsets, @Nullable Long nextOffset, ResultIndex index, long readEnd, long nowMillis) {
 
         static Awaited from(long fromOffset, ClaimMachine machine) {
             Window window = machine.state().window;

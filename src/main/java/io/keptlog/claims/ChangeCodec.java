@@ -396,8 +396,9 @@ final class ChangeCodec {
             end = span.to();
             out.writeUInt64NoTag(end - span.from());
             JobHistory.Outcome outcome = span.outcome();
-            out.writeUInt32NoTag(
-                    2 * outcome.end().stored() + (outcome.wasMoved() ? 1 : 0) + (outcome.wasCutShort() ? CUT_SHORT : 0));
+            out.writeUInt32NoTag(2 * outcome.end().stored()
+                    + (outcome.wasMoved() ? 1 : 0)
+                    + (outcome.wasCutShort() ? CUT_SHORT : 0));
         }
     }
 

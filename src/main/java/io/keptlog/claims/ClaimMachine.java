@@ -372,7 +372,8 @@ final class ClaimMachine {
                 && !claim.open()
                 && Arrays.stream(claim.offsets().toArray())
                         .mapToObj(window::get)
-                        .anyMatch(job -> job != null && job.mark.equals(claim.mark()) && job.reason.is(Reason.Cause.UNSENT));
+                        .anyMatch(job ->
+                                job != null && job.mark.equals(claim.mark()) && job.reason.is(Reason.Cause.UNSENT));
         return isWithdrawn ? null : claim;
     }
 

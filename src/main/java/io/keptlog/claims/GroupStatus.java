@@ -46,7 +46,22 @@ record GroupStatus(
         @Nullable Now deliveriesAgedAt,
         long pendingResultBytes) {
     static final GroupStatus NOT_LOADED = new GroupStatus(
-            Long.MAX_VALUE, 0, false, false, false, false, false, false, false, false, false, false, false, false, null, 0);
+            Long.MAX_VALUE,
+            0,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            null,
+            0);
 
     private static final int LARGE_RECORDS_BYTES = 128 << 10;
 

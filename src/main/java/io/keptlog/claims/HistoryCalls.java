@@ -84,10 +84,7 @@ final class HistoryCalls {
         long bytes = 0;
         for (int i = 0; i < jobs.size() && bytes < maxBytes; i++) {
             JobStatus status = withResult(
-                    step.result().get(i),
-                    jobs.get(i),
-                    step.group().entry().claimed(),
-                    deadline);
+                    step.result().get(i), jobs.get(i), step.group().entry().claimed(), deadline);
             statuses.add(status);
             bytes += status.resultBytes();
         }

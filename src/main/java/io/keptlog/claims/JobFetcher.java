@@ -377,7 +377,8 @@ final class JobFetcher {
                 return;
             }
             JobOptions options = message.jobOptions();
-            if (options.expires() && !machine.state().begunBeforeReset().offsets().contains(job.offset)) {
+            if (options.expires()
+                    && !machine.state().begunBeforeReset().offsets().contains(job.offset)) {
                 job.expiresMillis = machine.intake.expiresMillis(job, message, options);
             }
             JobOptions.Name name = options.name();

@@ -20,8 +20,7 @@ final class NameCalls {
     private final JobLimiter limiter;
     private final LongPolls polls;
 
-    NameCalls(
-            PartitionLog log, StepExecutor executor, OperatorCalls operators, JobLimiter limiter, LongPolls polls) {
+    NameCalls(PartitionLog log, StepExecutor executor, OperatorCalls operators, JobLimiter limiter, LongPolls polls) {
         this.log = log;
         this.executor = executor;
         this.operators = operators;

@@ -414,17 +414,17 @@ final class ResultStore {
         labelPending(call, deadline);
         record Known(ResultIndex index, List<Long> pending) {}
         Step<Known> step = executor.step(Caller.READ_ONLY, deadline, machine -> {
-                    ResultTable table = machine.state().results;
-                    long expiredUpToMillis =
-                            machine.now().wallMillis() - machine.options().resultExpiryMillis();
-                    return new Known(
-                            table.index(),
-                            table.pending().subMap(call.fromOffset(), call.toOffset()).entrySet().stream()
-                                    .filter(one -> one.getValue().wasKept()
-                                            && one.getValue().endedMillis() > expiredUpToMillis)
-                                    .map(Map.Entry::getKey)
-                                    .toList());
-                });
+            ResultTable table = machine.state().results;
+            long expiredUpToMillis =
+                    machine.now().wallMillis() - machine.options().resultExpiryMillis();
+            return new Known(
+                    table.index(),
+                    table.pending().subMap(call.fromOffset(), call.toOffset()).entrySet().stream()
+                            .filter(one ->
+                                    one.getValue().wasKept() && one.getValue().endedMillis() > expiredUpToMillis)
+                            .map(Map.Entry::getKey)
+                            .toList());
+        });
         // Retention is going to delete the messages of labelled results, so a crash must not take those labels back.
         executor.awaitLasting(step, deadline);
         Known known = step.result();

@@ -240,8 +240,8 @@ final class SkipHistory {
     /** Forgets only those of the jobs from this offset on that were skipped for this cause. */
     void cutAt(long end, Skip.Cause cause) {
         SortedMap<Long, BitSet> tail = blocks.tailMap(blockOf(end));
-        tail.forEach((from, block) ->
-                block.clear(bitOf(Math.max(from, end), cause), (cause.stored() + 1) * BLOCK_OFFSETS));
+        tail.forEach(
+                (from, block) -> block.clear(bitOf(Math.max(from, end), cause), (cause.stored() + 1) * BLOCK_OFFSETS));
         tail.values().removeIf(BitSet::isEmpty);
         exactFrom = Math.min(exactFrom, end);
     }

@@ -60,10 +60,7 @@ public class FileStoreConfiguration {
     @Bean
     @DependsOn("recentLog")
     DataDirectory dataDirectory(
-            FileLayer files,
-            KeptlogProperties properties,
-            Optional<DevelopmentMode> development,
-            InstantSource clock) {
+            FileLayer files, KeptlogProperties properties, Optional<DevelopmentMode> development, InstantSource clock) {
         if (development.isEmpty() && files.exists(properties.dataDir().resolve(DevelopmentMode.DIRECTORY))) {
             throw new DataDirectory.DataDirectoryException(
                     "data directory " + properties.dataDir()

@@ -96,9 +96,7 @@ public final class ReplyMemory implements AutoCloseable {
         if (more > 0) {
             if (!(share().tryTake(more) && borrow(more))) {
                 throw KeptlogException.retryable(
-                        ErrorCode.SERVER_BUSY,
-                        "The server has no memory for this reply now; retry in 1 s.",
-                        1);
+                        ErrorCode.SERVER_BUSY, "The server has no memory for this reply now; retry in 1 s.", 1);
             }
         } else {
             holdAnyway(bytes);

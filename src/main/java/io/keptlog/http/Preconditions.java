@@ -57,7 +57,8 @@ public record Preconditions(@Nullable String ifMatch, @Nullable String ifNoneMat
         return handler instanceof HandlerMethod method
                 && Stream.of(method.getMethodParameters())
                         .map(parameter -> parameter.getParameterAnnotation(RequestHeader.class))
-                        .anyMatch(declared -> declared != null && declared.name().equals(header));
+                        .anyMatch(
+                                declared -> declared != null && declared.name().equals(header));
     }
 
     /** @param settings a record whose maps are sorted. The tag is public, so the record must contain no secret */

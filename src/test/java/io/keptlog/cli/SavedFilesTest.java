@@ -123,7 +123,8 @@ class SavedFilesTest {
         assertThat(produce(file("8=FIX\u00019=5\u0001\n".getBytes(UTF_8)).toString())
                         .exitCode())
                 .isZero();
-        assertThat(produce("--raw " + file((MARK + "a\0b\r\nc").getBytes(UTF_8))).exitCode())
+        assertThat(produce("--raw " + file((MARK + "a\0b\r\nc").getBytes(UTF_8)))
+                        .exitCode())
                 .isZero();
         assertThat(root.readAll(topic, 0)).containsExactly("8=FIX\u00019=5\u0001", MARK + "a\0b\r", "c");
         assertThat(produce(file("Grüße\n".getBytes(ISO_8859_1)).toString()).exitCode())
@@ -168,7 +169,8 @@ class SavedFilesTest {
             {"tasks --task mail", "{\"id\": NaN}"}
         }) {
             String options = optionsAndLine[0];
-            Path bad = file(((options.contains("csv") ? "1,2\n".repeat(3_000) : good) + optionsAndLine[1]).getBytes(UTF_8));
+            Path bad = file(
+                    ((options.contains("csv") ? "1,2\n".repeat(3_000) : good) + optionsAndLine[1]).getBytes(UTF_8));
 
             CommandRun run = run("produce " + stream + " " + options + " " + file(good.getBytes(UTF_8)) + " " + bad);
 

@@ -46,7 +46,10 @@ class ScheduleCommandTest {
         assertThat(user.run("schedule set " + names + " report --cron @monthly --header c=d")
                         .out())
                 .contains("@monthly (Asia/Tokyo)", "Task:     export", "unique, expire after 10m", "paused");
-        root.get(topic + "/schedules/report").has("/payload", "go").has("/headers/a", "b").has("/headers/c", "d");
+        root.get(topic + "/schedules/report")
+                .has("/payload", "go")
+                .has("/headers/a", "b")
+                .has("/headers/c", "d");
         assertThat(user.run("schedule set " + names + " report --every 3650d --no-unique --expires= --header a=")
                         .out())
                 .contains("every 3650d", "Task:     export", "Jobs:     never expire");

@@ -457,7 +457,8 @@ class WorkCommandTest {
         root.get(jobs + 2).has("/result", "");
         root.get(jobs + 3).has("/result", "left");
         assertThat(root.get(jobs + 4).text("/result")).hasSize(65_534);
-        assertThat(root.get(jobs + 5).has("/state", "done").text("/result_error")).contains("65537 bytes");
+        assertThat(root.get(jobs + 5).has("/state", "done").text("/result_error"))
+                .contains("65537 bytes");
         assertThat(root.get(jobs + 6).text("/result_error")).contains("too much for a result");
         assertThat(root.get(jobs + 7).text("/result_error")).contains("not text in UTF-8");
     }

@@ -118,7 +118,9 @@ class ClientAdminTest extends ClientFixture {
         assertThat(second.gaveWayTo()).hasValue(0);
         JobReport survivor = jobs.awaitJob(stream, second, Duration.ofMillis(20));
         assertThat(survivor).returns(0L, JobReport::offset).returns(Job.State.READY, JobReport::state);
-        assertThat(survivor.event()).returns(second.gaveWayToId(), Event::messageId).returns(null, Event::key);
+        assertThat(survivor.event())
+                .returns(second.gaveWayToId(), Event::messageId)
+                .returns(null, Event::key);
         assertThat(jobs.cancelWaitingJobs(stream, TOPIC, "named", "other", "a")).isZero();
         assertThat(jobs.cancelWaitingJobs(stream, TOPIC, "named", null, "a")).isOne();
         assertThat(jobs.awaitJob(stream, TOPIC, "named", 0, 1, Duration.ofMinutes(5)))

@@ -113,8 +113,10 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
     @ValueSource(ints = {1, 2})
     void aShutdownEndsALastTryAsACrashDoesButSparesTheJobsThatHaveNotStarted(int maxMessages) {
         store("started", "waiting");
-        Worker worker =
-                worker(1).maxMessages(maxMessages).shutdownTimeout(Duration.ZERO).start(this::seeAndWait);
+        Worker worker = worker(1)
+                .maxMessages(maxMessages)
+                .shutdownTimeout(Duration.ZERO)
+                .start(this::seeAndWait);
         until(() -> !seen.isEmpty());
         worker.close();
 
@@ -199,7 +201,9 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
         until(() -> seen.size() == 2);
         worker.close();
 
-        assertThat(List.of(ended(0), ended(1))).extracting(JobReport::resultJson).containsOnly("\"charged\"");
+        assertThat(List.of(ended(0), ended(1)))
+                .extracting(JobReport::resultJson)
+                .containsOnly("\"charged\"");
     }
 
     @Test

@@ -132,7 +132,8 @@ final class ClaimsThroughTwoBrokers {
             Reply forHook = through.user()
                     .post(work, outcome.formatted(tried.text("/claims/0/claim_id"), "'reject', 'on_dead': true"));
             assertThat(forHook.at("/claims/0/failed_for_good")).hasSize(1);
-            through.user().post(work, outcome.formatted(forHook.text("/claims/0/claim_id"), "'done', 'result_error': 'no'"));
+            through.user()
+                    .post(work, outcome.formatted(forHook.text("/claims/0/claim_id"), "'done', 'result_error': 'no'"));
             through.user()
                     .get(one.path() + "/jobs/" + tried.number("/claims/0/partition_id") + "/"
                             + tried.number("/claims/0/events/0/offset"))
@@ -148,7 +149,9 @@ final class ClaimsThroughTwoBrokers {
             through.fillWith("replace=a&task=t", 2);
             through.user().get(one.path() + "/jobs/0/" + offset).has("/gave_way_to", offset + 1);
             through.user().get(one.path() + "/jobs?state=skipped").has("/jobs/0/skip_reason", "gave_way");
-            through.user().get(one.path() + "/jobs/0/" + offset + "?follow=true").has("/offset", offset + 1);
+            through.user()
+                    .get(one.path() + "/jobs/0/" + offset + "?follow=true")
+                    .has("/offset", offset + 1);
             through.user().get(one.path() + "/jobs/named?task=t&name=a").has("/offset", offset + 1);
             through.post("/jobs/cancel-waiting", "{'name': 'a', 'task': 't'}").has("/count", 1);
             through.claim("").expect(204);

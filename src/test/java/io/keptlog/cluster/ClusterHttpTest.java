@@ -119,7 +119,9 @@ class ClusterHttpTest {
                             reply.completeAsync(
                                     () -> other.send("POST", topic + "/events?key=" + MovingKeys.MOVES, "job"),
                                     Thread::startVirtualThread);
-                            Awaitility.await().until(() -> second.getBean(ResizeGate.class).heldSends() > 0);
+                            Awaitility.await()
+                                    .until(() ->
+                                            second.getBean(ResizeGate.class).heldSends() > 0);
                         }
                     });
             reply.join().expect(201);

@@ -33,9 +33,8 @@ class ReplyPoolTest {
 
     @Test
     void anyNumberOfRepliesOfAnyUsersStaysWithinThePoolAndGivesAllBack() {
-        List<ReplyMemory> replies = IntStream.range(0, 500)
-                .mapToObj(i -> pool.forRequestOf(i % 20))
-                .toList();
+        List<ReplyMemory> replies =
+                IntStream.range(0, 500).mapToObj(i -> pool.forRequestOf(i % 20)).toList();
 
         long granted = replies.stream()
                 .mapToLong(reply -> reply.growTowards(POOL_BYTES) - ReplyMemory.FREE_BYTES)

@@ -55,7 +55,11 @@ class DeclarationTest {
     }
 
     private static List<String> warnings(Reply reply) {
-        return reply.expect(200).at("/warnings").valueStream().map(JsonNode::asString).toList();
+        return reply.expect(200)
+                .at("/warnings")
+                .valueStream()
+                .map(JsonNode::asString)
+                .toList();
     }
 
     @Test
@@ -99,8 +103,7 @@ class DeclarationTest {
         String server = "http://127.0.0.1:" + port;
         SqsClient.of(server, new Client(server), stream).create("sqs", "").expect(200);
 
-        for (Reply reply :
-                List.of(mayOnlyWork().post(queue("mails", ""), START), root.post(pathOf("sqs"), START))) {
+        for (Reply reply : List.of(mayOnlyWork().post(queue("mails", ""), START), root.post(pathOf("sqs"), START))) {
             assertThat(changed(reply)).isEmpty();
             assertThat(warnings(reply)).isEmpty();
             reply.has("/options/max_deliveries", "0")
@@ -125,7 +128,9 @@ class DeclarationTest {
         assertThat(mayOnlyWork().post(pathOf("sent"), patient).refused(400).text("/reason"))
                 .contains("needs 16 deliveries");
         root.post(pathOf("sent"), patient).has("/options/max_deliveries", "16");
-        root.post(pathOf("sent"), START).has("/options/max_deliveries", "16").has("/task_defaults/max_deliveries", "10");
+        root.post(pathOf("sent"), START)
+                .has("/options/max_deliveries", "16")
+                .has("/task_defaults/max_deliveries", "10");
 
         root.put(pathOf("sent").replace("/declare", ""), "{'options': {'max_deliveries': 10}}")
                 .expect(204);
@@ -147,10 +152,12 @@ class DeclarationTest {
                         .text("/reason"))
                 .contains("lacks the schedule 'nightly'");
         root.post(path, "{'mode': 'start', %s}".formatted(NIGHTLY)).expect(200);
-        assertThat(warnings(worker.post(path, "{'mode': 'start', %s}".formatted(NIGHTLY)))).isEmpty();
+        assertThat(warnings(worker.post(path, "{'mode': 'start', %s}".formatted(NIGHTLY))))
+                .isEmpty();
 
         Reply differing = worker.post(
-                path, "{'mode': 'start', 'options': {'max_in_flight': 1}, %s}".formatted(NIGHTLY.replace("yearly", "daily")));
+                path,
+                "{'mode': 'start', 'options': {'max_in_flight': 1}, %s}".formatted(NIGHTLY.replace("yearly", "daily")));
         assertThat(changed(differing)).isEmpty();
         assertThat(warnings(differing))
                 .satisfiesExactly(
@@ -165,7 +172,10 @@ class DeclarationTest {
                 "'lease': 'PT1M', 'start': 'now', 'rate_limit': 'off', 'dead_letter_topic': 'none'", List.of(),
                 "'lease': '2m', 'order': 'key'", List.of("lease", "order"));
 
-        root.post(path, "{'mode': 'start', 'options': {'lease': '2m'}, %s}".formatted(NIGHTLY.replace("@yearly", "never")))
+        root.post(
+                        path,
+                        "{'mode': 'start', 'options': {'lease': '2m'}, %s}"
+                                .formatted(NIGHTLY.replace("@yearly", "never")))
                 .refused(400);
 
         differing.forEach((options, keys) -> assertThat(

@@ -71,10 +71,11 @@ class JobNamesTest {
     void aWaitGoesOnWithEachSurvivor(String until) {
         WorkGroup group = group(1);
         group.fillWith("replace=a&deliver_after=1h", 2);
-        String body = "{'jobs': [{'partition_id': 0, 'offset': 0, 'count': 2}], 'follow': true, 'wait': '20s', 'until': '"
-                + until + "'}";
-        CompletableFuture<Reply> reply = waitingCall(() ->
-                until.equals("one") ? get(group, "/0/0?follow=true&wait=20s") : group.post("/jobs/lookup", body));
+        String body =
+                "{'jobs': [{'partition_id': 0, 'offset': 0, 'count': 2}], 'follow': true, 'wait': '20s', 'until': '"
+                        + until + "'}";
+        CompletableFuture<Reply> reply = waitingCall(
+                () -> until.equals("one") ? get(group, "/0/0?follow=true&wait=20s") : group.post("/jobs/lookup", body));
 
         send(group, "replace=a");
         group.say(group.claim(""), "ack", "{'results': [{'offset': 2, 'result': 12}]}")
@@ -111,14 +112,15 @@ class JobNamesTest {
 
     @Test
     void skippingABacklogLeavesTheSurvivorOfALaterSend() {
-        WorkGroup group = group(1).fillWith("unique=a", 1).fillWith("unique=b", 2).fillWith("unique=a", 1);
+        WorkGroup group =
+                group(1).fillWith("unique=a", 1).fillWith("unique=b", 2).fillWith("unique=a", 1);
         get(group, "/0/3").has("/gave_way_to", 0);
 
         group.post("/jobs/skip", "{'before_offset': 3}").has("/count", 1);
 
         get(group, "/0/0").has("/state", "ready");
-        String bound = group.post("/jobs/skip", "{'state': 'ready', 'dry_run': true}")
-                .text("/bound");
+        String bound =
+                group.post("/jobs/skip", "{'state': 'ready', 'dry_run': true}").text("/bound");
         group.post("/jobs/skip", "{'state': 'ready', 'bound': '" + bound + "'}").has("/count", 1);
     }
 

@@ -274,8 +274,11 @@ class ManyJobsTest {
         one.post("/jobs/0/4/cancel?batch=yes", "").expect(400).has("/field", "batch");
         one.post("/jobs/0/4/cancel?batch=true", "").has("/state", "skipped").has("/batch/open", 1);
         WorkGroup many = groupWithABatchInEachState();
-        many.post("/jobs/cancel", body(", 'batch': 'yes'", at(0, 4, ""))).expect(400).has("/field", "batch");
-        many.post("/jobs/cancel", body(", 'batch': true", at(0, 4, ""), at(0, 0, ""))).expect(200);
+        many.post("/jobs/cancel", body(", 'batch': 'yes'", at(0, 4, "")))
+                .expect(400)
+                .has("/field", "batch");
+        many.post("/jobs/cancel", body(", 'batch': true", at(0, 4, ""), at(0, 0, "")))
+                .expect(200);
 
         assertThat(statesOfAll(one))
                 .containsExactly("done", "dead", "running cancelled", "skipped", "skipped", "ready")
@@ -284,8 +287,8 @@ class ManyJobsTest {
 
     @Test
     void aLaterCallCancelsTheLargestBatchOfALastJobThatWasCancelledAlone() {
-        WorkGroup group = group(1)
-                .fillBatch(IntStream.rangeClosed(0, 10_000).mapToObj(i -> "k").toArray(String[]::new));
+        WorkGroup group = group(1).fillBatch(
+                        IntStream.rangeClosed(0, 10_000).mapToObj(i -> "k").toArray(String[]::new));
 
         group.post("/jobs/0/10000/cancel", "").has("/state", "skipped").has("/batch/open", 10_000);
         group.post("/jobs/0/10000/cancel?batch=true", "").has("/batch/open", 0);

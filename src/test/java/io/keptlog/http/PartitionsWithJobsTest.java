@@ -65,8 +65,8 @@ class PartitionsWithJobsTest {
     @ValueSource(strings = {"key", "partition"})
     void aKeyMovesOnlyWhileAnOrderedGroupHasNoJobOfIt(String order) {
         String topic = root.newTopic(1);
-        WorkGroup group = WorkGroup.create(root, topic, "'order': '" + order + "'")
-                .fill(MovingKeys.MOVES, MovingKeys.STAYS);
+        WorkGroup group =
+                WorkGroup.create(root, topic, "'order': '" + order + "'").fill(MovingKeys.MOVES, MovingKeys.STAYS);
         root.send("POST", topic + "/events?deliver_after=30d", "a reminder without a key")
                 .expect(201);
 

@@ -4,7 +4,6 @@ package io.keptlog.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ReplyMemory;
-import io.keptlog.http.ServerTest;
 import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
@@ -42,7 +41,8 @@ class ReplyMemoryTest {
         String name =
                 root.newUser("{'global': {'manage_streams': true, 'poll_messages': true, 'send_messages': true}}");
         user = root.login(name, "a word");
-        unread = budget.replies().forRequestOf(root.get("/users/" + name).at("/id").asInt());
+        unread = budget.replies()
+                .forRequestOf(root.get("/users/" + name).at("/id").asInt());
     }
 
     @AfterEach

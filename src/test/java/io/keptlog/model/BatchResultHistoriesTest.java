@@ -33,15 +33,20 @@ class BatchResultHistoriesTest extends WrittenHistory {
     /** Claims the next job, and reports this outcome for it. */
     private void run(Group group, String outcome, @Nullable Object result) {
         step(outcome);
-        JsonNode claim = model.api.http("POST", group.path + "/claims", "").insist().json();
+        JsonNode claim =
+                model.api.http("POST", group.path + "/claims", "").insist().json();
         String path = group.path + "/claims/" + claim.path("claim_id").asString();
         if (!outcome.equals("done")) {
-            model.api.http("POST", path + "/release", Map.of("outcome", outcome)).insist();
+            model.api
+                    .http("POST", path + "/release", Map.of("outcome", outcome))
+                    .insist();
         } else if (result == null) {
             model.api.http("POST", path + "/ack", "").insist();
         } else {
             var value = Map.of("offset", claim.at("/events/0/offset"), "result", result);
-            model.api.http("POST", path + "/ack", Map.of("results", List.of(value))).insist();
+            model.api
+                    .http("POST", path + "/ack", Map.of("results", List.of(value)))
+                    .insist();
         }
     }
 
@@ -86,7 +91,9 @@ class BatchResultHistoriesTest extends WrittenHistory {
 
         assertThat(results(group, 4)).containsExactly("five", "done", "dead", "dead");
         assertThat(files(group)).noneMatch(file -> file.contains(OTHER));
-        model.api.http("POST", group.path + "/jobs/retry", Map.of("state", "dead")).insist();
+        model.api
+                .http("POST", group.path + "/jobs/retry", Map.of("state", "dead"))
+                .insist();
         run(group, "done", "seven");
         assertThat(results(group, 4)).containsExactly("five", "done", "seven", "ready");
         run(group, "done", "twelve");

@@ -192,8 +192,10 @@ final class Decisions {
                 && model.moveTask == null;
         Names.sparing(group.jobs().filter(job -> !mayBeBefore.test(job.message)), () -> {
             for (Job job : group.jobs().toList()) {
-                boolean isForLater =
-                        job.message.dueMillis > model.latest() && !job.message.wasDue && !job.decided && !job.message.copy;
+                boolean isForLater = job.message.dueMillis > model.latest()
+                        && !job.message.wasDue
+                        && !job.decided
+                        && !job.message.copy;
                 if (asListed ? listed.containsKey(job) : mayBeBefore.test(job.message) && (byOffsets || !isForLater)) {
                     decided(job, "skip", false, asListed);
                 }

@@ -34,7 +34,9 @@ interface Delivery {
             Job job = jobs().get(i);
             Rule.ONLY_DELIVERIES_COUNT.require(
                     isForHook(i) ? job.mayBeDead : !job.awaitsHook,
-                    isForHook(i) ? "%s has tries left, but comes for its hook" : "%s has failed for good, but runs again",
+                    isForHook(i)
+                            ? "%s has tries left, but comes for its hook"
+                            : "%s has failed for good, but runs again",
                     job);
             job.delivered(counts.get(i), isForHook(i));
             job.delivery = this;

@@ -67,9 +67,7 @@ final class Deployment {
         this.model = model;
         topic = model.stream + "/topics/" + QUEUE;
         group = topic + "/consumer-groups/" + QUEUE;
-        model.api
-                .http("POST", model.stream + "/queues", Map.of("name", QUEUE))
-                .insist();
+        model.api.http("POST", model.stream + "/queues", Map.of("name", QUEUE)).insist();
     }
 
     static void act(Model model, Dice dice) {
@@ -218,7 +216,8 @@ final class Deployment {
         List<String> now = Stream.concat(set.stream(), running.stream()).toList();
         for (String name : inEffect) {
             boolean stays = now.contains(name) || (!DEFAULTS.containsKey(name) && tasks.contains(taskOf(name)));
-            Rule.DECLARED_RUNS.require(stays || abandonedFor(name, settledSince) >= LIVE_MILLIS, "%s was dropped too early", name);
+            Rule.DECLARED_RUNS.require(
+                    stays || abandonedFor(name, settledSince) >= LIVE_MILLIS, "%s was dropped too early", name);
         }
         boolean hasWorkers = live.stream().anyMatch(worker -> !worker.isOld);
         for (String name : now) {

@@ -25,7 +25,9 @@ class DeploymentHistoriesTest extends WrittenHistory {
     private static void assertEachTimeRanOnce(List<Long> times) {
         assertThat(times)
                 .containsExactlyElementsOf(LongStream.iterate(
-                                times.getFirst(), time -> time <= times.getLast(), time -> time + Deployment.EVERY_MILLIS)
+                                times.getFirst(),
+                                time -> time <= times.getLast(),
+                                time -> time + Deployment.EVERY_MILLIS)
                         .boxed()
                         .toList());
     }
@@ -46,7 +48,10 @@ class DeploymentHistoriesTest extends WrittenHistory {
         app.start(code("a1", "b1"));
         idle("1s");
 
-        assertThat(app.times("a")).hasSize(before + 1).last().isEqualTo(app.times("b").getLast());
+        assertThat(app.times("a"))
+                .hasSize(before + 1)
+                .last()
+                .isEqualTo(app.times("b").getLast());
         assertThat(model.api.get(app.topic + "/schedules/a1").path("missed").asLong())
                 .isZero();
         app.end();

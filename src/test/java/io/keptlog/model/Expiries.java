@@ -82,7 +82,11 @@ final class Expiries {
 
     private boolean isPastItsOwnExpiry(Job job) {
         Message message = job.message;
-        if (message.expiresMillis == 0 || message.copy || job.appends() != 1 || job.deliveries + job.unsent > job.unstarted || job.mayCountAsBegun) {
+        if (message.expiresMillis == 0
+                || message.copy
+                || job.appends() != 1
+                || job.deliveries + job.unsent > job.unstarted
+                || job.mayCountAsBegun) {
             return false;
         }
         long delayMillis = Math.max(0, message.dueMillis - message.sentMillis)

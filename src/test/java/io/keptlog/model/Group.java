@@ -28,6 +28,7 @@ final class Group {
 
     /** The options that the lasting definitions file has set last. */
     final Set<String> setByFile = new TreeSet<>();
+
     private final Map<Message, Job> jobs = new HashMap<>();
 
     /** Whether retention must keep its jobs. */

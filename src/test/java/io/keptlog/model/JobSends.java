@@ -58,10 +58,14 @@ final class JobSends {
         }
         if (messages.stream().allMatch(message -> message.synced)) {
             // Only events that retention has not deleted can be compared.
-            boolean isLater = dice.oneIn(2) && topic.expiryMillis() == 0 && !topic.options.containsKey("max_topic_size");
+            boolean isLater =
+                    dice.oneIn(2) && topic.expiryMillis() == 0 && !topic.options.containsKey("max_topic_size");
             if (isLater) {
                 events.getLast().remove("deliver_after");
-                events.getLast().put("deliver_at", Instant.ofEpochMilli(model.now() + 7_000).toString());
+                events.getLast()
+                        .put(
+                                "deliver_at",
+                                Instant.ofEpochMilli(model.now() + 7_000).toString());
             }
             repeat(topic, isLater ? request.get() : call, reply, dice);
         }

@@ -191,7 +191,9 @@ class ResultHistoriesTest extends WrittenHistory {
     /** The model knows nothing of these jobs. */
     private void runLargeJobsWithSmallResults(Group group, int jobs) {
         for (int i = 0; i < jobs; i++) {
-            model.api.http("POST", group.topic.path + "/events?task=resize", LARGE).insist();
+            model.api
+                    .http("POST", group.topic.path + "/events?task=resize", LARGE)
+                    .insist();
             JsonNode claim =
                     model.api.http("POST", group.path + "/claims", "").insist().json();
             model.api
@@ -239,9 +241,8 @@ class ResultHistoriesTest extends WrittenHistory {
         model.server.restart();
 
         assertThat(filesWithResults(group.topic)).isEmpty();
-        List<Map<String, JsonNode>> ids = before.stream()
-                .map(job -> Map.of("id", job.path("message_id")))
-                .toList();
+        List<Map<String, JsonNode>> ids =
+                before.stream().map(job -> Map.of("id", job.path("message_id"))).toList();
         assertThat(model.api
                         .http("POST", group.path + "/jobs/lookup", Map.of("jobs", ids, "details", false))
                         .insist()
@@ -268,7 +269,12 @@ class ResultHistoriesTest extends WrittenHistory {
         runWithResults(modest, 20);
         idle("10m");
         Group greedy = group(
-                topic("t1", "max_topic_size", "1MiB", "segment_size", "1MiB"), "g", "order", "none", "result_expiry", "8h");
+                topic("t1", "max_topic_size", "1MiB", "segment_size", "1MiB"),
+                "g",
+                "order",
+                "none",
+                "result_expiry",
+                "8h");
         runWithResults(greedy, 20);
         idle("4h");
 
@@ -332,10 +338,8 @@ class ResultHistoriesTest extends WrittenHistory {
         long before = model.node().machine.writtenBytes();
         for (int hour = 1; hour <= 3; hour++) {
             idle("1h");
-            String claim = model.api
-                    .http("POST", group.path + "/claims", "")
-                    .insist()
-                    .text("/claim_id");
+            String claim =
+                    model.api.http("POST", group.path + "/claims", "").insist().text("/claim_id");
             model.api.http("POST", group.path + "/claims/" + claim + "/ack", "").insist();
         }
         long written = model.node().machine.writtenBytes() - before;

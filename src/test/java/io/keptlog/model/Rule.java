@@ -33,7 +33,8 @@ enum Rule {
     CHANGES_HOLD_AT_ONCE("A change that was answered holds for the next request, on every broker."),
     STALE_WRITE_IS_REFUSED("A write whose If-Match or If-None-Match does not hold is refused."),
     EACH_TIME_ONCE("Each time of a schedule makes exactly one job, or counts as missed."),
-    REMOVED_STOPS("A schedule or an option of code ends when its queue has had workers for 90 s, and none declares it."),
+    REMOVED_STOPS(
+            "A schedule or an option of code ends when its queue has had workers for 90 s, and none declares it."),
     DECLARED_RUNS("A schedule is paused only by a user, or while its declarer has dropped it."),
     SERVER_WORKS("A healthy server answers a valid request, and hands out only what was sent.");
 

@@ -17,7 +17,10 @@ class TimeHistoriesTest extends WrittenHistory {
         Topic topic = topic("t0");
         Group group = group(topic, "g0", "max_deliveries", "1");
         Map.of("brief", "5s", "patient", "5m").forEach((name, expires) -> model.api
-                .http("PUT", topic.path + "/schedules/" + name, Map.of("every", "1h", "expires", expires, "payload", name))
+                .http(
+                        "PUT",
+                        topic.path + "/schedules/" + name,
+                        Map.of("every", "1h", "expires", expires, "payload", name))
                 .insist());
         long hour = Duration.ofHours(1).toMillis();
 
@@ -30,7 +33,8 @@ class TimeHistoriesTest extends WrittenHistory {
                 .extracting(Message::payloadOf)
                 .containsExactly("patient");
         assertThat(model.api.get(group.path + "/jobs?state=skipped").path("jobs"))
-                .extracting(job -> Message.payloadOf(job) + " " + job.path("skip_reason").asString())
+                .extracting(job ->
+                        Message.payloadOf(job) + " " + job.path("skip_reason").asString())
                 .containsExactly("brief expired");
         Topics.delete(topic);
     }
@@ -41,11 +45,17 @@ class TimeHistoriesTest extends WrittenHistory {
         String late = "/events?expires=5s&deliver_at=" + Instant.ofEpochMilli(model.now() - 96_000);
         for (int offset = 0; offset < 2; offset++) {
             model.api.http("POST", group.topic.path + late, "late").insist();
-            assertThat(model.api.get(group.path + "/jobs/0/" + offset).path("state").asString())
+            assertThat(model.api
+                            .get(group.path + "/jobs/0/" + offset)
+                            .path("state")
+                            .asString())
                     .isEqualTo("scheduled");
         }
 
-        assertThat(model.api.http("POST", group.path + "/claims?wait=60s", "").insist().status())
+        assertThat(model.api
+                        .http("POST", group.path + "/claims?wait=60s", "")
+                        .insist()
+                        .status())
                 .isEqualTo(204);
         idle("1s");
 
@@ -61,7 +71,10 @@ class TimeHistoriesTest extends WrittenHistory {
 
     private String sendThroughSqs(Group queue, String id) {
         return model.api
-                .sqs("SendMessage", queue, Map.of("MessageBody", id, "MessageGroupId", "a", "MessageDeduplicationId", id))
+                .sqs(
+                        "SendMessage",
+                        queue,
+                        Map.of("MessageBody", id, "MessageGroupId", "a", "MessageDeduplicationId", id))
                 .insist()
                 .text("/MessageId");
     }

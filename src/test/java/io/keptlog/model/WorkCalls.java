@@ -133,7 +133,11 @@ final class WorkCalls {
         boolean wasTroubled = model.isTroubled();
         Reply reply = post(group, "?slots=" + wish.slots + wish.rest, Map.of());
         // A move task takes running letters too.
-        if (!Api.isDone(reply) || wasTroubled || model.isTroubled() || model.crashes > crashes || model.moveTask != null) {
+        if (!Api.isDone(reply)
+                || wasTroubled
+                || model.isTroubled()
+                || model.crashes > crashes
+                || model.moveTask != null) {
             group.jobs().forEach(Job::mayBeDelivered);
             first.forEach(claim -> claim.jobs().forEach(Job::endLease));
             return;
@@ -213,7 +217,7 @@ final class WorkCalls {
                 outcomes.stream().filter(one -> one.claim.holds(one.job())).toList();
         int crashes = model.crashes;
         for (Outcome one : outcomes) {
-            if ( one.name().equals("reject")) {
+            if (one.name().equals("reject")) {
                 one.job().mayBeRejected();
             }
             if (one.name().equals("unstarted")) {

@@ -63,7 +63,8 @@ public final class ApplyCommand extends ServerCommand {
         if (file.toString().equals("-") || !Files.isRegularFile(file)) {
             return "";
         }
-        String machine = Files.isReadable(HOST_NAME) ? Files.readString(HOST_NAME).strip() : "";
+        String machine =
+                Files.isReadable(HOST_NAME) ? Files.readString(HOST_NAME).strip() : "";
         return machine + ":" + file.toRealPath();
     }
 

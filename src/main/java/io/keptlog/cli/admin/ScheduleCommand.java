@@ -146,7 +146,10 @@ public final class ScheduleCommand {
         @Option(names = "--task", paramLabel = "NAME", description = "The task that each job calls.")
         private @Nullable String task;
 
-        @Option(names = "--payload", paramLabel = "TEXT", description = "The text of each job. A new schedule needs it.")
+        @Option(
+                names = "--payload",
+                paramLabel = "TEXT",
+                description = "The text of each job. A new schedule needs it.")
         private @Nullable String payload;
 
         @Option(names = "--key", paramLabel = "KEY", description = "The key of each job.")

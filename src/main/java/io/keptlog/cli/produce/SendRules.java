@@ -42,6 +42,9 @@ record SendRules(int partitionCount, int eventMaxBytes, boolean tasksTakeObjects
     }
 
     private static int number(Answer reply, String header, int otherwise) {
-        return reply.header(header).stream().mapToInt(Integer::parseInt).findFirst().orElse(otherwise);
+        return reply.header(header).stream()
+                .mapToInt(Integer::parseInt)
+                .findFirst()
+                .orElse(otherwise);
     }
 }

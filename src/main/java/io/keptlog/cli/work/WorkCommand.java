@@ -105,7 +105,8 @@ public final class WorkCommand extends ServerCommand {
 
     @Option(
             names = "--after-failures",
-            description = "Also run the last job of a batch whose other jobs have failed. Default: it becomes a dead letter.")
+            description =
+                    "Also run the last job of a batch whose other jobs have failed. Default: it becomes a dead letter.")
     private boolean afterFailures;
 
     @Option(

@@ -172,7 +172,17 @@ public record TopicEntry(
 
     TopicEntry withResize(@Nullable ResizeMark mark) {
         return new TopicEntry(
-                streamId, id, createdAtMicros, name, options, partitions, nextGroupId, groups, inboxes, schedules, mark);
+                streamId,
+                id,
+                createdAtMicros,
+                name,
+                options,
+                partitions,
+                nextGroupId,
+                groups,
+                inboxes,
+                schedules,
+                mark);
     }
 
     /** For partitions that were added, purged or given a hidden log. The newest one tells when that happened. */

@@ -31,6 +31,7 @@ public record JobChoice(
             @Nullable Long beforeOffset) {
         this(offsets, state, key, reason, alsoReady, beforeOffset, null);
     }
+
     public JobChoice(
             @Nullable List<Long> offsets, @Nullable JobState state, byte @Nullable [] key, @Nullable String reason) {
         this(offsets, state, key, reason, null, null);

@@ -35,8 +35,7 @@ public record JobCounts(
 
     /** Returns the counts of a consumer that has never claimed, and has so many messages left to read. */
     public static JobCounts ofUnread(long messages) {
-        return new JobCounts(
-                0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0, null, 0, 0);
+        return new JobCounts(0, 0, 0, 0, 0, 0, false, new Balance(messages, 0, 0, 0, 0, 0, messages), 0, 0, null, 0, 0);
     }
 
     /** Returns how many of the held jobs wait behind a dead or retrying job of their key. */

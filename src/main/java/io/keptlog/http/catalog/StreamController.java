@@ -180,8 +180,7 @@ public class StreamController {
                     @Schema(description = "Only in a cluster: the drawbacks of the quorum policy.")
                     List<String> warnings) {
         public static StreamDetailsReply of(StreamView view, List<String> warnings) {
-            return new StreamDetailsReply(
-                    StreamReply.of(view), LazyList.of(view.topics(), TopicReply::of), warnings);
+            return new StreamDetailsReply(StreamReply.of(view), LazyList.of(view.topics(), TopicReply::of), warnings);
         }
     }
 

@@ -8,12 +8,12 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.http.ResourceAccess;
 import io.keptlog.http.ResourceAccess.Topic;
-import io.keptlog.http.extras.StrictBody;
 import io.keptlog.http.WireValues;
 import io.keptlog.http.WireValues.OptionText;
 import io.keptlog.http.edge.ApiPaths;
 import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.Extras;
+import io.keptlog.http.extras.StrictBody;
 import io.keptlog.service.declarations.Declaration;
 import io.keptlog.service.declarations.Declaration.Mode;
 import io.keptlog.service.declarations.DeclarationService;
@@ -98,7 +98,8 @@ public class DeclarationController {
                 Objects.requireNonNullElse(http.getHeader(HttpHeaders.USER_AGENT), ""));
         Declaration.Result result = declarations.declare(
                 new GroupName(at.stream(), at.topic(), Identifier.parse(group, "group_id")), declared, worker);
-        if (declared.dryRun() || (declared.mode() == Mode.REPEAT && result.changes().isEmpty())) {
+        if (declared.dryRun()
+                || (declared.mode() == Mode.REPEAT && result.changes().isEmpty())) {
             http.setAttribute(ROUTINE, true);
         }
         return Declared.of(result);
@@ -174,7 +175,8 @@ public class DeclarationController {
             @Nullable @Schema(description = "Whether it has a hook, which needs one more delivery.") Boolean onDead) {
         Declaration.Task task() {
             if (maxDeliveries != null && (maxDeliveries < 1 || maxDeliveries == Integer.MAX_VALUE)) {
-                throw invalid("The 'max_deliveries' of a task must be from 1 to " + (Integer.MAX_VALUE - 1) + ".", "tasks");
+                throw invalid(
+                        "The 'max_deliveries' of a task must be from 1 to " + (Integer.MAX_VALUE - 1) + ".", "tasks");
             }
             return new Declaration.Task(maxDeliveries, Boolean.TRUE.equals(onDead));
         }
@@ -198,7 +200,17 @@ public class DeclarationController {
                 throw invalid("The value of a header must be a string, not null.", "headers");
             }
             return new Written(
-                    cron, every, zone, task, payload, key, given, contentType, null, expires, Boolean.TRUE.equals(unique));
+                    cron,
+                    every,
+                    zone,
+                    task,
+                    payload,
+                    key,
+                    given,
+                    contentType,
+                    null,
+                    expires,
+                    Boolean.TRUE.equals(unique));
         }
     }
 
@@ -228,7 +240,8 @@ public class DeclarationController {
     record DeclaredChange(
             @Schema(allowableValues = {"option", "schedule"}) String kind,
             String name,
-            @Schema(description = "An option's value before. For a schedule: running, paused, or empty for none.") String from,
+            @Schema(description = "An option's value before. For a schedule: running, paused, or empty for none.")
+                    String from,
             @Schema(description = "The same afterwards.") String to,
             @Schema(description = "A sentence for the program's log.") String text) {}
 }

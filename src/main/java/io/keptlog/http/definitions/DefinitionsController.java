@@ -90,9 +90,8 @@ class DefinitionsController {
     @ChecksExtras
     DefinitionsOutcome applyDefinitions(HttpServletRequest http, HttpServletResponse response) throws IOException {
         // A dry run that is misspelled or misplaced must not become a real one.
-        ApplyDefinitions request =
-                StrictBody.readLarge(
-                        http, mapper, ApplyDefinitions.class, List.of("text", "variables", "location", "dry_run"));
+        ApplyDefinitions request = StrictBody.readLarge(
+                http, mapper, ApplyDefinitions.class, List.of("text", "variables", "location", "dry_run"));
         Extras.refuseAll(http, NO_PARAMETERS);
         if (request.text() == null) {
             throw new KeptlogException(ErrorCode.BAD_REQUEST, "'text' is missing.", "text");

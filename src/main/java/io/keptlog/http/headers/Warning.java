@@ -67,7 +67,8 @@ public enum Warning {
     HEADER_TOO_LONG(
             "The key or the content type of a claimed message has more than 1 KiB, so its header was left out. Claim as JSON to"
                     + " get it."),
-    REASON_CUT("The reason of a release has more than 255 bytes, or a `result_error` more than 1 KiB. Only its beginning was kept."),
+    REASON_CUT(
+            "The reason of a release has more than 255 bytes, or a `result_error` more than 1 KiB. Only its beginning was kept."),
     DETAIL_CUT("The detail of a release has more than 8 KiB. Only its beginning and its end were kept."),
     DETAIL_NOT_KEPT(
             "The messages were released, but their detail was not kept: the disk is nearly full, or the release has no `offsets` and"

@@ -85,11 +85,10 @@ public class OffsetController {
 
     @Operation(
             summary = "Store an offset",
-            description =
-                    "Needs read_topic or poll_messages. 204 means that the offset is stored as the topic's"
-                            + " consumer_offset_durability promises. A lower offset rewinds the consumer."
-                            + " For a group that protects its jobs, it needs poll_messages, and manage_topic if the group has options."
-                            + " A queue, or a group that has claimed, gets 409.")
+            description = "Needs read_topic or poll_messages. 204 means that the offset is stored as the topic's"
+                    + " consumer_offset_durability promises. A lower offset rewinds the consumer."
+                    + " For a group that protects its jobs, it needs poll_messages, and manage_topic if the group has options."
+                    + " A queue, or a group that has claimed, gets 409.")
     @CatalogUse.Declared(CatalogUse.READ)
     @PutMapping("/consumer-offsets")
     @ResponseStatus(HttpStatus.NO_CONTENT)

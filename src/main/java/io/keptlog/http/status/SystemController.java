@@ -2,7 +2,6 @@
 package io.keptlog.http.status;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.google.common.collect.Lists;
 import io.keptlog.access.AccessControl;
 import io.keptlog.domain.ClusterView.BrokerView;
 import io.keptlog.domain.HostPort;

@@ -587,8 +587,7 @@ public final class CatalogService {
                     .mapToLong(PartitionView::keysDroppedMicros)
                     .max()
                     .orElse(0);
-            return Math.clamp(
-                    nowMicros - dropped, 0, TimeUnit.SECONDS.toMicros(IdempotencyWindow.ofOwnKeys(entry)));
+            return Math.clamp(nowMicros - dropped, 0, TimeUnit.SECONDS.toMicros(IdempotencyWindow.ofOwnKeys(entry)));
         }
     }
 

@@ -275,7 +275,8 @@ public enum TopicOption {
     /** Whether this option is a duration, and a new topic with these settings has a shorter one. */
     public static boolean wouldShorten(String key, TopicOptions current, TopicSettings defaults) {
         TopicOption option = valueOf(key.toUpperCase(Locale.ROOT));
-        return option.isDuration() && Long.compareUnsigned(option.micros(forCreation(defaults, 0)), option.micros(current)) < 0;
+        return option.isDuration()
+                && Long.compareUnsigned(option.micros(forCreation(defaults, 0)), option.micros(current)) < 0;
     }
 
     private long micros(TopicOptions options) {

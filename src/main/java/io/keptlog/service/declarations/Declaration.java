@@ -53,5 +53,8 @@ public record Declaration(
      * @param taskDefaults what the worker must enforce itself for each task that has no value of its own
      */
     public record Result(
-            List<Change> changes, List<String> warnings, Map<String, String> options, Map<String, String> taskDefaults) {}
+            List<Change> changes,
+            List<String> warnings,
+            Map<String, String> options,
+            Map<String, String> taskDefaults) {}
 }

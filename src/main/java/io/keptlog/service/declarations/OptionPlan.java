@@ -85,7 +85,8 @@ final class OptionPlan {
         if (target == null) {
             return text.equals("none") ? "" : text;
         }
-        return Identifier.parse(text.isEmpty() ? "none" : text, TARGET_TOPIC).equals(new Identifier.Numeric(target.id()))
+        return Identifier.parse(text.isEmpty() ? "none" : text, TARGET_TOPIC)
+                        .equals(new Identifier.Numeric(target.id()))
                 ? target.name()
                 : text;
     }
@@ -175,7 +176,8 @@ final class OptionPlan {
         if (takesTaskDefaults()) {
             after = withTaskDefaults(groups, after, dropped, setters, userId);
         }
-        for (var setter : storesSetters ? setters.entrySet() : Map.<String, String>of().entrySet()) {
+        for (var setter :
+                storesSetters ? setters.entrySet() : Map.<String, String>of().entrySet()) {
             after = after.with(after.options().withSetter(setter.getKey(), setter.getValue()));
         }
         return after;
@@ -219,7 +221,9 @@ final class OptionPlan {
         }
         GroupEntry after = with(groups, before, texts, Set.of(), userId);
         QueueEntry queue = Objects.requireNonNull(after.options().queue());
-        return declared.mode() == Mode.REPEAT || !TaskPayloads.lacksTag(queue) || queue.tags().size() >= QueueEntry.TAGS_MAX
+        return declared.mode() == Mode.REPEAT
+                        || !TaskPayloads.lacksTag(queue)
+                        || queue.tags().size() >= QueueEntry.TAGS_MAX
                 ? after
                 : after.with(after.options().withQueue(QueueAdmin.withTags(queue, TaskPayloads.TAGS, List.of())));
     }

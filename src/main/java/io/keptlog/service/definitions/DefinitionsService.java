@@ -117,8 +117,8 @@ public final class DefinitionsService {
             GroupStarts.Lookup starts = groups.lookUpStarts();
             FileIdentity identity = identify(file, source, false);
             return run(
-                    (state, incarnations) ->
-                            plan(file, new Draft(state, applicant, leniency, identity), passwords, starts, incarnations),
+                    (state, incarnations) -> plan(
+                            file, new Draft(state, applicant, leniency, identity), passwords, starts, incarnations),
                     CatalogState::definitions,
                     dryRun);
         });

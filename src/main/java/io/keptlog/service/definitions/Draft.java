@@ -202,7 +202,8 @@ final class Draft {
      * catalog does not know what the file declares, because an earlier release has applied it, it learns that too.
      */
     Draft withoutChanges() {
-        var unchanged = notes.isNew() ? new Draft(notes, before, applicant, Leniency.NONE) : new Draft(before, applicant);
+        var unchanged =
+                notes.isNew() ? new Draft(notes, before, applicant, Leniency.NONE) : new Draft(before, applicant);
         unchanged.warnings.addAll(warnings);
         unchanged.declared.addAll(declared);
         unchanged.secrets.keepObserved(secrets);

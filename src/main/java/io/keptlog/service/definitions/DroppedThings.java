@@ -60,6 +60,7 @@ final class DroppedThings {
 
     static void stays(Unnamed thing, String because, Draft draft) {
         draft.warnOfChange(
-                thing.resource, () -> Stream.of("It is no longer declared here, but keeps working, because " + because));
+                thing.resource,
+                () -> Stream.of("It is no longer declared here, but keeps working, because " + because));
     }
 }

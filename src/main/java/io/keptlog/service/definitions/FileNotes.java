@@ -71,7 +71,8 @@ final class FileNotes {
         earlier = match == null ? null : match.file();
         isGuess = match != null && !match.isSure();
         others = known.stream()
-                .filter(other -> match == null || !other.id().equals(match.file().id()))
+                .filter(other ->
+                        match == null || !other.id().equals(match.file().id()))
                 .toList();
         String id = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
         fresh = identity == null ? null : new KnownFile(id, userId, identity.traits(), Map.of());
@@ -251,7 +252,9 @@ final class FileNotes {
     /** Returns whether any file has made this user inactive by dropping it, and forgets that. */
     boolean takeDroppedUser(String key) {
         boolean wasDropped = notes.remove(key, KnownFile.DROPPED)
-                || others.stream().anyMatch(other -> KnownFile.DROPPED.equals(other.notes().get(key)));
+                || others.stream()
+                        .anyMatch(
+                                other -> KnownFile.DROPPED.equals(other.notes().get(key)));
         if (wasDropped) {
             taken.add(key);
         }
@@ -268,7 +271,8 @@ final class FileNotes {
         if (earlier == null) {
             files.add(fresh.with(notes));
         } else if (continued() == null) {
-            // An earlier file that has something which this one would drop is another file, so it keeps what they share.
+            // An earlier file that has something which this one would drop is another file, so it keeps what they
+            // share.
             KnownFile rest = earlier.withoutNotes(
                     note -> taken.contains(note.getKey()) || (doubts.isEmpty() && declared.contains(note.getKey())));
             if (!rest.notes().isEmpty() || !doubts.isEmpty()) {
@@ -278,8 +282,8 @@ final class FileNotes {
         } else {
             boolean declaresMore = !earlier.notes().keySet().containsAll(declared);
             boolean leavesSomeOut = notes.entrySet().stream()
-                    .anyMatch(note ->
-                            !declared.contains(note.getKey()) && !note.getValue().equals(KnownFile.DROPPED));
+                    .anyMatch(note -> !declared.contains(note.getKey())
+                            && !note.getValue().equals(KnownFile.DROPPED));
             boolean mixed = isGuess && (leavesSomeOut || !doubts.isEmpty());
             files.add(new KnownFile(
                     earlier.id(), earlier.userId(), identity.after(earlier.traits(), declaresMore, mixed), notes));

@@ -138,8 +138,7 @@ public final class GroupPlanner {
                 .map(setter -> GroupSetters.declared(one.entry, group, setter))
                 .filter(noted -> !noted.equals(group))
                 .ifPresent(noted -> draft.putUnreported(topic.with(noted)));
-        draft.notes.declareSettings(
-                keyOf(topic, group), GroupTexts.details(group), GroupTexts.namedDetails(one.entry));
+        draft.notes.declareSettings(keyOf(topic, group), GroupTexts.details(group), GroupTexts.namedDetails(one.entry));
     }
 
     private static String keyOf(TopicEntry topic, GroupEntry group) {

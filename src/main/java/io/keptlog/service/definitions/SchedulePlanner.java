@@ -144,7 +144,10 @@ public final class SchedulePlanner {
         Set<String> dropped = old == null
                 ? Set.of()
                 : draft.notes.dropSettings(
-                        resource, key, droppable(old.settings()), declared.members().keySet());
+                        resource,
+                        key,
+                        droppable(old.settings()),
+                        declared.members().keySet());
         ScheduleRules.Written written = written(declared.withEmpty(dropped), present, headers);
         ScheduleEntry entry = declared.located(
                 () -> rules.set(draft.before, schedules, declared.name(), written, Declarer.FILE, draft.userId()));

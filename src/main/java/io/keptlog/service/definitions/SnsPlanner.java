@@ -47,7 +47,8 @@ public final class SnsPlanner {
         SnsTopicEntry present = old == null ? declared.located(() -> rules.newTopic(declared.name())) : old;
         Entry attributes = declared.get(Shape.ATTRIBUTES);
         Entry tags = declared.get(Shape.TAGS);
-        String key = DeclaredSecrets.mark("sns/" + stream.id() + "/" + present.name() + "/" + present.createdAtMicros());
+        String key =
+                DeclaredSecrets.mark("sns/" + stream.id() + "/" + present.name() + "/" + present.createdAtMicros());
         Set<String> droppedAttributes = draft.notes.dropSettings(
                 resource, key, present.attributes(), attributes.members().keySet());
         Set<String> droppedTags = draft.notes.dropSettings(
@@ -106,7 +107,8 @@ public final class SnsPlanner {
                     .forEach(name -> texts.put(name, name.equals(SnsRules.RAW) ? "false" : ""));
         }
         SnsTopicEntry changed = declared.located(() -> rules.withSubscription(topic, queue, texts));
-        Subscription subscription = Objects.requireNonNull(changed.subscriptions().get(queue));
+        Subscription subscription =
+                Objects.requireNonNull(changed.subscriptions().get(queue));
         Map<String, String> values = SnsRules.attributesOf(subscription);
         if (manages(stream, draft)) {
             draft.notes.declare(keyOf(subscription), "");

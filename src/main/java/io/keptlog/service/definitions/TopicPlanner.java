@@ -187,7 +187,8 @@ public final class TopicPlanner {
             partitions.addAll(
                     declared.get(Shape.PARTITIONS).located(() -> catalog.morePartitions(old, more, incarnations)));
         }
-        TopicEntry kept = parent.get(Shape.TOPICS).has(old.name()) ? withoutDropped(declared, resource, old, draft) : old;
+        TopicEntry kept =
+                parent.get(Shape.TOPICS).has(old.name()) ? withoutDropped(declared, resource, old, draft) : old;
         TopicEntry topic = withOptions(declared, resource, stream, kept.with(partitions), draft);
         if (held.manageTopic()) {
             note(declared, topic, draft);

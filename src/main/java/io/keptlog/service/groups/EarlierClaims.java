@@ -55,7 +55,8 @@ final class EarlierClaims {
     @Nullable
     List<Taken> find(WorkFinder.Request request, long token, long attempt, Consumer<PartitionSpec> silent) {
         int[] ids = request.only() == ClaimWaiters.ANY_PARTITION
-                ? IntStream.range(0, request.group().topic().partitions().size()).toArray()
+                ? IntStream.range(0, request.group().topic().partitions().size())
+                        .toArray()
                 : new int[] {request.only()};
         boolean triesAtOnce =
                 request.waitFor().isZero() && !request.group().entry().options().hasLimits();
@@ -66,7 +67,8 @@ final class EarlierClaims {
         Duration timeout = ids.length == 1 ? writeTimeout : AMONG_SEVERAL_MAX;
         int first = Math.floorMod(token, ids.length);
         var replies = new Reply[ids.length];
-        replies[first] = ask(request, ids[first], new ClaimCall.Reclaim(request.userId(), token, attempt, false), timeout);
+        replies[first] =
+                ask(request, ids[first], new ClaimCall.Reclaim(request.userId(), token, attempt, false), timeout);
         if (replies[first].rulesOutRepeat()) {
             return null;
         }

@@ -34,8 +34,7 @@ public final class GroupReset {
     private static final Logger LOG = LoggerFactory.getLogger(GroupReset.class);
     private static final String TO = "to";
     /** A purge must also work where the group cannot be loaded. Its balance then begins again. */
-    private static final Set<ErrorCode> PURGED_BY_OFFSET =
-            Set.of(ErrorCode.SERVER_BUSY, ErrorCode.PARTITION_DAMAGED);
+    private static final Set<ErrorCode> PURGED_BY_OFFSET = Set.of(ErrorCode.SERVER_BUSY, ErrorCode.PARTITION_DAMAGED);
 
     private final GroupService groups;
     private final OffsetService offsets;

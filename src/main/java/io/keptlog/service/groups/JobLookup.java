@@ -196,7 +196,8 @@ public final class JobLookup {
      * @param resultBytes as in {@link ClaimCall.FindJobs}
      * @return the answers for the first jobs, of which there is at least one. Large results can cut the list short
      */
-    List<Answer> ask(Group group, PartitionLog log, List<Asked> jobs, boolean withResult, @Nullable Integer resultBytes) {
+    List<Answer> ask(
+            Group group, PartitionLog log, List<Asked> jobs, boolean withResult, @Nullable Integer resultBytes) {
         List<Seen> seen = Stream.generate(Seen::new).limit(jobs.size()).toList();
         List<Gap> gaps = read(group, log, jobs, seen);
         List<ClaimCall.FindJob> unsettled = IntStream.range(0, jobs.size())

@@ -163,13 +163,19 @@ final class OriginalSearch {
         /** @param distance an index of {@link #DISTANCES} */
         private void askGroups(int distance) {
             if (distance == DISTANCES.size()
-                    || where.topic().partitions().get(where.partitionId()).resultLogs().isEmpty()) {
+                    || where.topic()
+                            .partitions()
+                            .get(where.partitionId())
+                            .resultLogs()
+                            .isEmpty()) {
                 unfinished.remove(where.partition());
                 return;
             }
             long distanceMicros = micros(DISTANCES.get(distance));
             var call = new ClaimCall.FindLabels(
-                    ids.stream().filter(missing::contains).toList(), distance == 0 ? 0 : distanceMicros, distanceMicros);
+                    ids.stream().filter(missing::contains).toList(),
+                    distance == 0 ? 0 : distanceMicros,
+                    distanceMicros);
             questions.add(
                     where.partition(),
                     2 * DISTANCES.size() + distance,

@@ -71,8 +71,7 @@ public final class UnfinishedJobs {
             if (groups.isEmpty()) {
                 return;
             }
-            var deadline =
-                    Deadline.inMillis(topic.resize() == null ? COUNTING_MAX_MILLIS : COUNTING_CLOSED_MAX_MILLIS);
+            var deadline = Deadline.inMillis(topic.resize() == null ? COUNTING_MAX_MILLIS : COUNTING_CLOSED_MAX_MILLIS);
             List<PartitionSpec> all = topic.specs();
             if (newCount < all.size()) {
                 new FormatGate(catalog).require(Format.BEGUN_JOBS, "Removals of partitions that can have jobs");
@@ -182,7 +181,8 @@ public final class UnfinishedJobs {
 
     private static void requireComplete(TopicEntry topic, GroupEntry group, Lag lag) {
         if (!lag.complete()) {
-            throw uncounted(topic, group, "may have unfinished jobs in a partition that is damaged or does not answer.");
+            throw uncounted(
+                    topic, group, "may have unfinished jobs in a partition that is damaged or does not answer.");
         }
     }
 

@@ -240,7 +240,6 @@ public final class WorkService {
             return slots.callId == null ? null : Long.valueOf(tokenOf(slots.wanted.userId(), slots.callId));
         }
 
-
         @Override
         public void gotNoReply(PartitionSpec partition) {
             silent.add(partition);
@@ -269,7 +268,9 @@ public final class WorkService {
                     .toList();
             long bytesLeft = slots.wanted.maxBytes()
                     - filled.stream().mapToLong(Grant.Filled::payloadBytes).sum();
-            return bytesLeft <= 0 || filled.getFirst().alone() ? null : new SlotTaker(slots, onDead, attempt, bytesLeft, false, silent);
+            return bytesLeft <= 0 || filled.getFirst().alone()
+                    ? null
+                    : new SlotTaker(slots, onDead, attempt, bytesLeft, false, silent);
         }
     }
 

@@ -166,7 +166,8 @@ public final class InboxService {
         }
         byte[] digest = sha256Hex.getBytes(US_ASCII);
         for (InboxEntry entry : topic.inboxes().values()) {
-            if (!entry.dropped() && MessageDigest.isEqual(digest, entry.sha256Hex().getBytes(US_ASCII))) {
+            if (!entry.dropped()
+                    && MessageDigest.isEqual(digest, entry.sha256Hex().getBytes(US_ASCII))) {
                 return new Inbox(streamId, topicId, entry);
             }
         }

@@ -80,8 +80,8 @@ public final class ResultLogs {
     /** Returns those of the logs whose topics exceed {@code max_topic_size}, with their results and carried messages. */
     Set<Results> inTopicsAboveTheirLimit(List<Results> all) {
         Map<List<Integer>, List<Results>> byTopic = all.stream()
-                .collect(Collectors.groupingBy(results ->
-                        List.of(results.spec.ref().streamId(), results.spec.ref().topicId())));
+                .collect(Collectors.groupingBy(results -> List.of(
+                        results.spec.ref().streamId(), results.spec.ref().topicId())));
         Set<Results> above = new HashSet<>();
         byTopic.forEach((ids, logs) -> {
             TopicEntry topic = catalog.state().findTopic(ids.getFirst(), ids.getLast());
@@ -95,7 +95,10 @@ public final class ResultLogs {
     }
 
     private long bytes(TopicEntry topic, List<Results> logs) {
-        return Streams.concat(topic.specs().stream(), topic.carrySpecs().stream(), logs.stream().map(Results::spec))
+        return Streams.concat(
+                        topic.specs().stream(),
+                        topic.carrySpecs().stream(),
+                        logs.stream().map(Results::spec))
                 .flatMap(spec -> Stream.ofNullable(openLogs.statusNow(spec)))
                 .mapToLong(PartitionLog.LogStatus::sizeBytes)
                 .sum();

@@ -209,9 +209,7 @@ public final class CodeSchedules {
 
     /** If the times stay the same, one that is still waiting for its job gets it, as it may be just after a restart. */
     private static ScheduleEntry continuing(ScheduleEntry old, ScheduleEntry changed) {
-        return haveSameTimes(old.settings(), changed.settings())
-                ? withPast(changed, old.since(), old.lost())
-                : changed;
+        return haveSameTimes(old.settings(), changed.settings()) ? withPast(changed, old.since(), old.lost()) : changed;
     }
 
     /** Leaves out the times at which a twin, which was dropped later, has made the job. */

@@ -202,8 +202,8 @@ public final class JobStore {
      */
     @Nullable
     Pending append(PartitionSpec partition, ScheduleEntry schedule, MessageBatch job, Deadline deadline) {
-        TopicEntry topic =
-                catalog.state().findTopic(partition.ref().streamId(), partition.ref().topicId());
+        TopicEntry topic = catalog.state()
+                .findTopic(partition.ref().streamId(), partition.ref().topicId());
         return topic == null
                 ? null
                 : produce.whileOpen(topic, open -> appendUnlessChanged(partition, schedule, job, deadline))

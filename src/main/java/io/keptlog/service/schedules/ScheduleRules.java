@@ -11,8 +11,8 @@ import io.keptlog.domain.catalog.ScheduleEntry.Settings;
 import io.keptlog.domain.catalog.ScheduleEntry.TimeAndCount;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.message.JobOptions;
-import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.PayloadHeaders;
+import io.keptlog.domain.message.ScheduleStamp;
 import io.keptlog.domain.message.TaskName;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.Senders;
@@ -142,8 +142,8 @@ public final class ScheduleRules {
 
     /** Returns the entry that results when a user pauses or resumes a schedule. */
     ScheduleEntry setPaused(CatalogState state, TopicEntry topic, ScheduleEntry old, boolean paused, int userId) {
-        return afterUserDecided(
-                entry(state, new ScheduleDraft(topic), old.name(), old.settings().withPaused(paused), userId));
+        return afterUserDecided(entry(
+                state, new ScheduleDraft(topic), old.name(), old.settings().withPaused(paused), userId));
     }
 
     /**

@@ -176,8 +176,8 @@ public final class EventBatches implements EventSink, AutoCloseable {
         String inbox = request.inbox();
         byte[] key = inbox == null ? sent : Bytes.concat(("\0" + inbox + "\0").getBytes(UTF_8), sent);
         id = sent;
-        idempotencyKey = IdempotencyKey.of(
-                key, body, from, inbox == null ? length : 0, IdempotencyWindow.ofOwnKeys(topic));
+        idempotencyKey =
+                IdempotencyKey.of(key, body, from, inbox == null ? length : 0, IdempotencyWindow.ofOwnKeys(topic));
         if (request.task() != null) {
             idempotencyKey = idempotencyKey.withTask(request.task());
         }

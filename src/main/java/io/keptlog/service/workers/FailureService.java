@@ -62,7 +62,10 @@ public final class FailureService {
         query = brokers.register("failures", Job.class, Found.class, job -> {
             var one = new FailureCodec.Job(job.partitionId(), job.incarnation(), job.offset());
             return new Found(
-                    findHere(log, new Jobs(job.group(), List.of(one), null)).failures.getFirst(), true);
+                    findHere(log, new Jobs(job.group(), List.of(one), null))
+                            .failures
+                            .getFirst(),
+                    true);
         });
         queryForMany = brokers.register("failures-of-jobs", Jobs.class, OfJobs.class, jobs -> findHere(log, jobs));
     }

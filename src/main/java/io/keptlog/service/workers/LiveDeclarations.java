@@ -91,7 +91,8 @@ public final class LiveDeclarations {
             Map<Long, Long> workers) {}
 
     /** Notes what a worker declares. Call this before its declaration is stored, so that no other worker drops it at once. */
-    public void declared(TopicEntry topic, GroupEntry group, Worker worker, Set<String> options, Set<String> schedules) {
+    public void declared(
+            TopicEntry topic, GroupEntry group, Worker worker, Set<String> options, Set<String> schedules) {
         var names = new HashSet<Long>();
         options.forEach(key -> names.add(ofOption(key)));
         schedules.forEach(name -> names.add(ofSchedule(name)));
@@ -165,8 +166,7 @@ public final class LiveDeclarations {
 
     /** Returns those of these options that the group's workers have abandoned. */
     public Set<String> abandonedOptions(TopicEntry topic, GroupEntry group, Set<String> keys) {
-        return abandoned(
-                topic, group, keys.stream().collect(Collectors.toMap(key -> key, LiveDeclarations::ofOption)));
+        return abandoned(topic, group, keys.stream().collect(Collectors.toMap(key -> key, LiveDeclarations::ofOption)));
     }
 
     /** A schedule belongs to the topic, so the workers of all its queues must have abandoned it too. */

@@ -50,7 +50,9 @@ final class LabelSearch {
         Hit next = next(0);
         for (UUID id : call.ids()) {
             long madeMicros = TimeUnit.MILLISECONDS.toMicros(TimedIds.millis(id));
-            while (next != null && missing.contains(id) && next.label.appendMicros() <= madeMicros + call.afterMicros()) {
+            while (next != null
+                    && missing.contains(id)
+                    && next.label.appendMicros() <= madeMicros + call.afterMicros()) {
                 if (enough.passed()) {
                     return new FoundLabels(found, false);
                 }

@@ -265,8 +265,7 @@ class JobOptionsSendTest {
                 .has("/expires", "10m")
                 .has("/unique", true);
         long partition = root.post(schedule + "/run", "{}").expect(200).number("/partition_id");
-        read().has("/events/0/job_options/expires", "10m")
-                .has("/events/0/job_options/unique", "nightly");
+        read().has("/events/0/job_options/expires", "10m").has("/events/0/job_options/unique", "nightly");
         assertThat(read().at("/events/0").hasNonNull("key")).isFalse();
         assertThat(send("?unique=nightly", "{'data': {}}").number("/confirmations/0/partition_id"))
                 .isEqualTo(partition);

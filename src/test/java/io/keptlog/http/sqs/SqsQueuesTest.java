@@ -128,12 +128,17 @@ class SqsQueuesTest extends SqsFixture {
 
     @Test
     void aCreationThatAnEarlierReleaseLeftHalfwayIsFinishedButNoOtherTopicIsTaken(@Autowired PartitionCreator creator) {
-        creator.apply(1, (state, incarnations) -> {
-            StreamEntry parent = state.findStream(Identifier.parse(sqs.account(), "stream"));
-            TopicEntry plain = catalog.newTopic(parent, parent.nextTopicId(), "half", 1, Map.of(), incarnations);
-            TopicEntry half = plain.with("half", plain.options().madeForQueue());
-            return new CatalogChange.DefinitionsApplied(List.of(), List.of(half), List.of(), state.definitions());
-        }, () -> {});
+        creator.apply(
+                1,
+                (state, incarnations) -> {
+                    StreamEntry parent = state.findStream(Identifier.parse(sqs.account(), "stream"));
+                    TopicEntry plain =
+                            catalog.newTopic(parent, parent.nextTopicId(), "half", 1, Map.of(), incarnations);
+                    TopicEntry half = plain.with("half", plain.options().madeForQueue());
+                    return new CatalogChange.DefinitionsApplied(
+                            List.of(), List.of(half), List.of(), state.definitions());
+                },
+                () -> {});
         sqs.create("half", "'MessageRetentionPeriod': '120'").expect(200);
         attributes("half").has("/Attributes/MessageRetentionPeriod", "120");
 

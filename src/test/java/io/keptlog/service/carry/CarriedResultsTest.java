@@ -129,7 +129,8 @@ class CarriedResultsTest {
         node = new CarryNode(1, 60_000_000, TopicOptions.UNLIMITED);
         node.group(GROUP, "order", "none");
         IntStream.rangeClosed(1, 5)
-                .forEach(hour -> node.send("r", node.wallMillis + Duration.ofHours(hour).toMillis()));
+                .forEach(hour ->
+                        node.send("r", node.wallMillis + Duration.ofHours(hour).toMillis()));
         run(results);
         node.passes(Duration.ofMinutes(5));
         node.cleanUp();

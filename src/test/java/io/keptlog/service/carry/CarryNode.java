@@ -207,7 +207,13 @@ final class CarryNode implements AutoCloseable {
                 store.catalog,
                 openLogs,
                 new ProduceService(
-                        store.catalog, openLogs, ArchiveService.NONE, resizes, strategies, ServiceObserver.NONE, PATIENCE),
+                        store.catalog,
+                        openLogs,
+                        ArchiveService.NONE,
+                        resizes,
+                        strategies,
+                        ServiceObserver.NONE,
+                        PATIENCE),
                 POOL);
         var services = new GroupServices(
                 store.catalog, openLogs, router, store.reports, deadLetters, creator, POOL, DiskSpace.AMPLE);

@@ -76,8 +76,14 @@ class PartitionCreatorTest {
         var openLogs = new OpenLogs(logs);
         creator = new PartitionCreator(node.catalog, logs, openLogs, patience);
         removals = new DeletionWorker(node.catalog, logs, node.offsets);
-        catalog =
-                new CatalogService(node.catalog, openLogs, creator, new ResizeGate(node.catalog, CatalogLease.OF_ONE_NODE, InstantSource.system()), removals, InstantSource.system(), Optional.empty());
+        catalog = new CatalogService(
+                node.catalog,
+                openLogs,
+                creator,
+                new ResizeGate(node.catalog, CatalogLease.OF_ONE_NODE, InstantSource.system()),
+                removals,
+                InstantSource.system(),
+                Optional.empty());
     }
 
     private void requireNothingLeftOver() throws IOException {

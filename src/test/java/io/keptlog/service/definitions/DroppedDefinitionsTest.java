@@ -114,7 +114,10 @@ class DroppedDefinitionsTest extends DefinitionsFixture {
     @Test
     void aFileWithoutTheListKeepsItsUsersAndSaysSo() {
         applyNamed(USER);
-        assertThat(warnings(applyNamed(ordersWith("")))).singleElement().asString().contains(web, "'users: {}'");
+        assertThat(warnings(applyNamed(ordersWith(""))))
+                .singleElement()
+                .asString()
+                .contains(web, "'users: {}'");
         assertThat(logsIn()).isTrue();
         applyNamed(NO_USERS);
         assertThat(logsIn()).isFalse();
@@ -158,17 +161,20 @@ class DroppedDefinitionsTest extends DefinitionsFixture {
         applyAt(directory, "name: shop\n" + theirs).expect(200).has("/changes", List.of());
         assertThat(logsIn()).isTrue();
 
-        assertThat(details(applyAt("pc:/ours", shared.formatted("") + NO_USERS))).contains("max_in_flight= (was 3)");
+        assertThat(details(applyAt("pc:/ours", shared.formatted("") + NO_USERS)))
+                .contains("max_in_flight= (was 3)");
         assertThat(logsIn()).isFalse();
     }
 
     @Test
     void aSmallFileFromAnotherMachineDropsItsUserOnceItHasTheOfferedName() {
         String second = "users: {web-admin: }";
-        applyAt("ci-1:/build", "users: {web: {password: '${PASSWORD}'}, web-admin: }").expect(200);
+        applyAt("ci-1:/build", "users: {web: {password: '${PASSWORD}'}, web-admin: }")
+                .expect(200);
 
         String reason = applyAt("ci-2:/build", second).refused(400).text("/reason");
-        applyAt("ci-3:/build", reason.replaceAll(".*'(name: [^']+)'.*", "$1\n") + second).expect(200);
+        applyAt("ci-3:/build", reason.replaceAll(".*'(name: [^']+)'.*", "$1\n") + second)
+                .expect(200);
 
         assertThat(logsIn()).isFalse();
     }
@@ -303,7 +309,8 @@ class DroppedDefinitionsTest extends DefinitionsFixture {
 
         apply("name: shop-other\n" + lists).has("/changes", List.of());
 
-        assertThat(applyNamed(lists).at("/changes").findValuesAsString("action")).containsExactly("delete", "delete");
+        assertThat(applyNamed(lists).at("/changes").findValuesAsString("action"))
+                .containsExactly("delete", "delete");
     }
 
     @Test

@@ -18,7 +18,8 @@ class FileIdentityTest {
     /** @param users their names, each of which is one letter */
     private static FileIdentity identity(String name, String location, String users) {
         String text = "{name: '%s', users: {%s}}".formatted(name, users.replaceAll("\\w", "$0: {}, "));
-        return new FileIdentity(new DefinitionsFile(text, Map.of()).parse(), location, location.startsWith(AT_THE_START));
+        return new FileIdentity(
+                new DefinitionsFile(text, Map.of()).parse(), location, location.startsWith(AT_THE_START));
     }
 
     private static KnownFile known(String id, int userId, String name, int notes) {
@@ -104,8 +105,8 @@ class FileIdentityTest {
 
     @Test
     void theLargestFileLosesItsOldestNotes() {
-        List<KnownFile> kept =
-                FileIdentity.limited(List.of(known("small", 1, "a", 2), known("large", 2, "b", FileIdentity.NOTES_MAX)));
+        List<KnownFile> kept = FileIdentity.limited(
+                List.of(known("small", 1, "a", 2), known("large", 2, "b", FileIdentity.NOTES_MAX)));
 
         assertThat(kept.getFirst().notes()).hasSize(2);
         assertThat(kept.getLast().notes()).hasSize(FileIdentity.NOTES_MAX - 2).doesNotContainKeys("key0", "key1");

@@ -84,7 +84,11 @@ class LongListsTest extends DefinitionsFixture {
                 var start = new Declaration(Declaration.Mode.START, false, Map.of(), null, schedules);
                 declarations.declare(group, start, new Worker(0, "", ""));
             }
-            assertThat(catalog.state().findStream(group.stream()).findTopic(name).schedules().values())
+            assertThat(catalog.state()
+                            .findStream(group.stream())
+                            .findTopic(name)
+                            .schedules()
+                            .values())
                     .hasSize(2 * count)
                     .allMatch(one -> one.dropped() == one.name().startsWith("old"))
                     .map(ScheduleEntry::slot)

@@ -71,7 +71,8 @@ class SilentPartitionTest {
                                 switch (call) {
                                     case ClaimCall.AwaitEnds ends -> ends.offsets();
                                     case ClaimCall.FindJobs find ->
-                                        new JobStatuses(Collections.nCopies(find.jobs().size(), done));
+                                        new JobStatuses(
+                                                Collections.nCopies(find.jobs().size(), done));
                                     default -> throw new AssertionError(call);
                                 });
             }

@@ -443,8 +443,8 @@ class SchedulerTest {
         var written = new ScheduleRules.Written(null, "1h", null, null, "x", null, Map.of(), null, null, null, false);
         int count = ScheduleStamp.ID_STEP + 10;
         for (int i = 0; i < count; i++) {
-            ScheduleEntry entry =
-                    rules.set(server.catalogStore.state(), topic(), "s" + i, written, Declarer.RUNTIME, UserEntry.ROOT_ID);
+            ScheduleEntry entry = rules.set(
+                    server.catalogStore.state(), topic(), "s" + i, written, Declarer.RUNTIME, UserEntry.ROOT_ID);
             server.catalogStore.change(state -> new CatalogChange.ScheduleSaved(0, 0, entry));
         }
 

@@ -173,7 +173,9 @@ public final class Admin {
      */
     public List<String> declareGroup(String stream, String topic, String group, Map<String, String> options) {
         JsonNode reply = declare(stream, topic, group, Map.of("options", options));
-        return Stream.concat(reply.path("changes").findValues("text").stream(), reply.path("warnings").valueStream())
+        return Stream.concat(
+                        reply.path("changes").findValues("text").stream(),
+                        reply.path("warnings").valueStream())
                 .map(JsonNode::asString)
                 .toList();
     }

@@ -69,8 +69,10 @@ final class OptionValues {
                 subject,
                 new TreeMap<>(named)
                         .entrySet().stream()
-                                .filter(one -> !isMet(one.getKey(), one.getValue(), actual.getOrDefault(one.getKey(), "")))
-                                .map(one -> difference(one.getKey(), actual.getOrDefault(one.getKey(), ""), one.getValue())));
+                                .filter(one ->
+                                        !isMet(one.getKey(), one.getValue(), actual.getOrDefault(one.getKey(), "")))
+                                .map(one -> difference(
+                                        one.getKey(), actual.getOrDefault(one.getKey(), ""), one.getValue())));
     }
 
     static String difference(String option, String actual, String named) {

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 /** No server has answered a request. The cause is the last failure, if possible one that a retry can mend. */
 public final class NoReply extends IOException {
     /** With TLS 1.3, the client gets such an alert only when it reads the first response. */
-    private static final Pattern HANDSHAKE_REFUSED = Pattern.compile("Received fatal alert: "
-            + "(\\w*certificate|unknown_ca|access_denied|handshake_failure|protocol_version)");
+    private static final Pattern HANDSHAKE_REFUSED = Pattern.compile(
+            "Received fatal alert: " + "(\\w*certificate|unknown_ca|access_denied|handshake_failure|protocol_version)");
 
     NoReply(String message, IOException cause) {
         super(message, cause);
@@ -83,7 +83,9 @@ public final class NoReply extends IOException {
 
     private static boolean isHandshakeRefused(Throwable failure) {
         return failure instanceof SSLException
-                && HANDSHAKE_REFUSED.matcher(String.valueOf(failure.getMessage())).find();
+                && HANDSHAKE_REFUSED
+                        .matcher(String.valueOf(failure.getMessage()))
+                        .find();
     }
 
     private static boolean isPlaintext(Throwable failure) {
