@@ -246,6 +246,8 @@ class ArchitectureTest {
                         "io.keptlog.client..",
                         "java..",
                         "javax.net..",
+                        "javax.sql..",
+                        "com.fasterxml.jackson.annotation..",
                         "tools.jackson..",
                         "org.apache.hc.core5..",
                         "org.jspecify.."));
