@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules of a client's transport as scenarios, which run.py plays with the sender of each language.
 
-A sender reads lines of JSON with a "call", a "url", a "stream", a "token", the "ca" to trust, and the "seconds" after which a send gives up.
-It keeps one client for each stream, whose other timeouts are the defaults. The call "send" stores a job in the queue "rules", and "read" asks for its counts.
+A sender reads lines of JSON with a "call", a "url", a "stream", a "token" or else the "password" of root, the "ca" to trust, and the "seconds" after which a send gives up.
+It keeps one client for each stream, whose other timeouts are the defaults. The call "send" stores a job in the queue "rules", "read" asks for its counts,
+and "status" asks for the job of the last send.
 The sender then prints "@STREAM ok", "@STREAM unconfirmed MESSAGE" if the job may be stored, or else "@STREAM failed MESSAGE".
 """
 import json
@@ -15,7 +16,7 @@ from pathlib import Path
 
 from proxy import Proxy, Reply, Request, page
 from rig import LANGUAGES
-from stage import PATIENCE_SECONDS, Stage, start_worker, wait
+from stage import PASSWORD, PATIENCE_SECONDS, Stage, start_worker, wait
 
 TRANSPORT_SCENARIOS: dict[Callable[["Client"], None], tuple[str, ...]] = {}
 # Java's client has no reads for progress pages, and those of its admin retry for a minute.
@@ -50,16 +51,18 @@ class Sender:
 
 
 class Client:
-    """What a scenario works with. It can change `url`, `ca` and `seconds` before the first call."""
+    """What a scenario works with. It can change `url`, `ca`, `password` and `seconds` before the first call."""
 
     def __init__(self, stage: Stage, sender: Sender) -> None:
         self.stage, self.sender, self.proxy = stage, sender, stage.proxy
         self.url, self.ca, self.seconds = stage.proxy.url, "", 2 * PATIENCE_SECONDS
+        self.password = ""
         stage.queue()
 
     def call(self, call: str, outcome: str = "ok", text: str = "") -> None:
         token = self.stage.token_file.read_text().strip()
-        answer = self.sender.call(self.stage.stream, call=call, url=self.url, token=token, ca=self.ca, seconds=self.seconds)
+        login = {"password": self.password} if self.password else {"token": token}
+        answer = self.sender.call(self.stage.stream, call=call, url=self.url, ca=self.ca, seconds=self.seconds, **login)
         assert answer.startswith(outcome) and text in answer.lower(), f"The {call} should end with {outcome!r} and {text!r}, but ends with: {answer}"
 
     def has_stored(self, count: int) -> None:
@@ -76,6 +79,12 @@ class Client:
         self.proxy = self.stage.new_proxy(tls)
         self.url, self.ca = self.proxy.url, str(pem)
         return self.proxy, tls
+
+    def add_node(self) -> Proxy:
+        """Gives the client a further URL."""
+        node = self.stage.new_proxy()
+        self.url += f",{node.url}"
+        return node
 
     def spoil_first_send(self, fault: Callable[[Request], Reply | None]) -> None:
         faults = [fault]
@@ -127,12 +136,38 @@ def a_read_gives_up_while_the_server_is_away(client: Client) -> None:
 
 
 @scenario(LIBRARIES)
-def a_read_gives_up_on_a_silent_server_and_the_next_takes_another(client: Client) -> None:
-    client.url += f",{client.stage.new_proxy().url}"
-    client.call("read")
-    client.proxy.fault = client.hold
+def a_read_gives_up_if_all_nodes_are_silent(client: Client) -> None:
+    client.add_node().fault = client.proxy.fault = client.hold
     client.call("read", "failed")
-    client.call("read")
+
+
+def outlasts_a_silent_node(client: Client, call: str, *calls_before: str) -> None:
+    client.add_node()
+    for earlier in calls_before:
+        client.call(earlier)
+    client.proxy.fault = client.hold
+    client.call(call)
+
+
+@scenario(LIBRARIES)
+def a_read_passes_over_a_silent_node(client: Client) -> None:
+    outlasts_a_silent_node(client, "read", "read")
+
+
+@scenario(LIBRARIES)
+def a_status_passes_over_a_silent_node(client: Client) -> None:
+    outlasts_a_silent_node(client, "status", "send")
+
+
+@scenario(LIBRARIES)
+def the_first_read_passes_over_a_silent_node(client: Client) -> None:
+    outlasts_a_silent_node(client, "read")
+
+
+@scenario(LIBRARIES)
+def the_login_for_a_read_passes_over_a_silent_node(client: Client) -> None:
+    client.password = PASSWORD
+    outlasts_a_silent_node(client, "read")
 
 
 @scenario()

@@ -10,10 +10,12 @@ from typing import Any
 
 import keptlog
 
+LAST_JOBS: dict[keptlog.Queue, keptlog.Job[Any]] = {}
+
 
 @functools.cache
-def queue_of(url: str, stream: str, token: str, ca: str, seconds: int) -> keptlog.Queue:
-    client = keptlog.Client(url, token=token, ca_file=ca or None, retry_timeout=seconds)
+def queue_of(url: str, stream: str, ca: str, seconds: int, **login: Any) -> keptlog.Queue:
+    client = keptlog.Client(url, username="root" if "password" in login else None, ca_file=ca or None, retry_timeout=seconds, **login)
     return keptlog.Queue("rules", stream=stream, client=client)
 
 
@@ -21,7 +23,9 @@ def answer(call: str, **place: Any) -> None:
     queue, outcome = queue_of(**place), "ok"
     try:
         if call == "send":
-            queue.send("act")
+            LAST_JOBS[queue] = queue.send("act")
+        elif call == "status":
+            LAST_JOBS[queue].status()
         else:
             queue.counts()
     except keptlog.KeptlogError as error:

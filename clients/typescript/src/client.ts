@@ -86,6 +86,7 @@ export class Client {
         actAs: actAs ?? variable("ACT_AS"),
         caFile: caFile ?? variable("CA_FILE"),
         userAgent: userAgent(),
+        readTimeout: this.readTimeout,
       },
       new Log((message) => logger.warn(`Keptlog: ${message}`)),
     ));

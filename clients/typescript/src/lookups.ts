@@ -94,8 +94,9 @@ export class Lookups {
         wait,
       });
       const request = { path: `${groupPath}/jobs/${action}`, body, timeout: REQUEST_TIMEOUT + ROUND_TIME, signal };
-      const reply = (await this.#queue.transport.call({ method: "POST", ...request })) as { jobs: WireAnswer[] };
-      this.#distribute(batch, reply.jobs);
+      const isRead = action === "lookup" && wait === undefined;
+      const reply = await this.#queue.transport.call({ method: "POST", isRead, ...request });
+      this.#distribute(batch, (reply as { jobs: WireAnswer[] }).jobs);
     } catch (error) {
       if (isRefusal(error, 404)) this.#queue.forget();
       this.#failed(batch, error);

@@ -205,13 +205,13 @@ test("a send is repeated after any 5xx of a proxy", async (t) => {
 test("result and status give up on a silent server in their own time, and the next call asks another", async (t) => {
   const f = new Fixture(t);
   const [first, second] = [await startProxy(t), await startProxy(t)];
-  const client = f.client({ url: [first.url, second.url, SERVER], retryTimeout: "3s" });
   await f.createPlainQueue();
-  const job = await f.queue({ client }).send("quick");
+  const job = await f.queue({ client: f.client({ url: [first.url, second.url, SERVER] }) }).send("quick");
   first.fault = second.fault = () => "hang";
   await assert.rejects(job.result({ timeout: 0 }), { name: "TimeoutError" });
-  await assert.rejects(job.status(), { code: "no_reply", message: /within 3000 ms/ });
   assert.equal((await job.status()).state, "ready");
+  const alone = f.queue({ client: f.client({ url: first.url, retryTimeout: "1s" }) });
+  await assert.rejects(alone.job(job.id).status(), { code: "no_reply", message: /within 1000 ms/ });
 });
 
 test("a job whose result a proxy finds too large is done, and its result says why it is gone", async (t) => {

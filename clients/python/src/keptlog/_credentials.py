@@ -93,8 +93,9 @@ class Password(Credentials):
         if self._wrong and self._wrong[0] == password and time.monotonic() < self._wrong[1]:
             raise RequestFailed(self._wrong[2], 400, "invalid_credentials")
         login = json.dumps({"username": self._username, "password": password}).encode()
+        request = Request("POST", "/users/login", login, is_read=True)
         try:
-            token: str = exchange(Request("POST", "/users/login", login)).json()["access_token"]["token"]
+            token: str = exchange(request).json()["access_token"]["token"]
         except RequestFailed as error:
             if error.code == "invalid_credentials":
                 self._wrong = (password, time.monotonic() + _WRONG_PASSWORD_SECONDS, str(error))

@@ -26,6 +26,8 @@ class Request(NamedTuple):
     path: str
     body: bytes = b""
     headers: Mapping[str, str] = {"Content-Type": "application/json"}
+    is_read: bool = False
+    """Marks a POST that is answered at once and is harmless to repeat, as every GET is."""
 
 
 class Reply(NamedTuple):

@@ -155,7 +155,8 @@ class Lookups:
     ) -> None:
         timeout = max(1, seconds)
         body = pydantic_core.to_json({"jobs": _entries(questions), **members})
-        request = Request("POST", f"{self._remote.layout(timeout).group_path}/jobs/{action}", body)
+        path = f"{self._remote.layout(timeout).group_path}/jobs/{action}"
+        request = Request("POST", path, body, is_read=action == "lookup" and "wait" not in members)
         answers: list[WireAnswer] = self._remote.transport.request(request, timeout).json()["jobs"]
         for job in answers:
             question = questions[job["index"]]

@@ -87,6 +87,19 @@ class Transport:
             log.warning("%s", message)
 
     def _exchange(self, request: Request, token: str | None, timeout: float) -> Reply:
+        """In a cluster, a read gives its node a third of the read timeout. A silent one leaves the rest to the next."""
+        share, deadline = max(1, self.read_seconds) / 3, time.monotonic() + timeout
+        if (request.is_read or request.method == "GET") and len(self._endpoints) > 1 and share < timeout:
+            try:
+                return self._exchange_once(request, token, share)
+            except RequestFailed as error:
+                if not isinstance(error.__cause__, TimeoutError):
+                    raise
+                self.warn(f"Trying the next URL. {error}")
+                timeout = max(share, deadline - time.monotonic())
+        return self._exchange_once(request, token, timeout)
+
+    def _exchange_once(self, request: Request, token: str | None, timeout: float) -> Reply:
         """A failed handshake has sent nothing, so the next node is tried at once. It is final only if all fail."""
         first = self._endpoints.index(self._current)
         mismatches: list[str] = []

@@ -3,8 +3,8 @@ import type { Secret } from "../client.js";
 import { KeptlogError, messageOf, RequestFailed } from "../errors.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
-import { bodyOf } from "./replies.js";
-import { REQUEST_TIMEOUT, type Server } from "./server.js";
+import { bodyOf, type Reply } from "./replies.js";
+import { REQUEST_TIMEOUT, type Request } from "./server.js";
 
 /** How a client proves who it is. It has a token's file, or a password with a username, or a token, or nothing. */
 export interface Login {
@@ -13,9 +13,12 @@ export interface Login {
   readonly secret?: Secret | undefined;
 }
 
+/** Sends a request without credentials. */
+type Exchange = (request: Request) => Promise<Reply>;
+
 export interface Credentials {
   /** The value of the header `Authorization` for the next request. It may first log in at the server. */
-  authorization(server: Server): string | undefined | Promise<string>;
+  authorization(exchange: Exchange): string | undefined | Promise<string>;
   /** Reports that the server has answered 401 to this value, so that the next one can be newer. */
   refused(authorization: string): void;
 }
@@ -95,16 +98,16 @@ class Session implements Credentials {
     this.#password = password;
   }
 
-  authorization(server: Server): string | Promise<string> {
+  authorization(exchange: Exchange): string | Promise<string> {
     if (performance.now() < this.#renewAt) return this.#authorization;
-    return (this.#loggingIn ??= this.#logIn(server).finally(() => (this.#loggingIn = undefined)));
+    return (this.#loggingIn ??= this.#logIn(exchange).finally(() => (this.#loggingIn = undefined)));
   }
 
   refused(authorization: string): void {
     if (authorization === this.#authorization) this.#renewAt = 0;
   }
 
-  async #logIn(server: Server): Promise<string> {
+  async #logIn(exchange: Exchange): Promise<string> {
     const password = await reveal(this.#password);
     const wrong = this.#wrong?.password === password ? this.#wrong : undefined;
     if (wrong && wrong.tries >= WRONG_TRIES_AT_ONCE && performance.now() - wrong.triedAt < WRONG_PAUSE) {
@@ -112,7 +115,7 @@ class Session implements Credentials {
     }
     try {
       const body = JSON.stringify({ username: this.#username, password });
-      const reply = await server.exchange({ method: "POST", path: "/users/login", body });
+      const reply = await exchange({ method: "POST", path: "/users/login", body, isRead: true });
       this.#authorization = bearer((bodyOf(reply) as { access_token: { token: string } }).access_token.token);
       this.#renewAt = performance.now() + RENEW_AFTER;
       this.#wrong = undefined;

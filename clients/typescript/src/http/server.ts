@@ -21,6 +21,8 @@ export interface Request {
   /** How many milliseconds to wait for the reply. */
   readonly timeout?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Marks a POST that is answered at once and is harmless to repeat, as every GET is. */
+  readonly isRead?: boolean | undefined;
 }
 
 export const REQUEST_TIMEOUT = 30_000;

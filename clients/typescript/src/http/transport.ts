@@ -4,7 +4,7 @@ import { type Credentials, credentialsOf, type Login } from "./credentials.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
 import { bodyOf, failureOf, isUnavailable, type Reply } from "./replies.js";
-import { abortable } from "./retry.js";
+import { abortable, FIRST_TRY_TIME } from "./retry.js";
 import { type Request, Server } from "./server.js";
 
 export interface TransportSettings {
@@ -13,6 +13,8 @@ export interface TransportSettings {
   readonly actAs: string | undefined;
   readonly caFile: string | undefined;
   readonly userAgent: string;
+  /** In milliseconds. */
+  readonly readTimeout: number;
 }
 
 /** Sends authenticated requests to one of a cluster's servers, and moves on to the next when that one fails. */
@@ -42,32 +44,42 @@ export class Transport {
     return bodyOf(await this.exchange(request));
   }
 
-  /**
-   * Tries a request once, and returns the reply whatever its status. After a 401, it tries newer credentials. A server
-   * with which TLS fails has not seen the request, so the next one gets it at once.
-   */
+  /** Tries a request once, and returns the reply whatever its status. After a 401, it tries newer credentials. */
   async exchange(request: Request): Promise<Reply> {
+    const pending = this.#credentials.authorization(this.#send);
+    const used = typeof pending === "object" ? await abortable(pending, request.signal) : pending;
+    const reply = await this.#send(request, used);
+    if (reply.status !== 401 || used === undefined) return reply;
+    this.#credentials.refused(used);
+    const latest = await this.#credentials.authorization(this.#send);
+    return latest === used ? reply : this.#send(request, latest);
+  }
+
+  /**
+   * Gives the request to the next server at once in two cases. A server with which TLS fails has not seen it. And a
+   * read waits for its first server only for a third of the read timeout, so that a silent one leaves time for another.
+   */
+  readonly #send = async (request: Request, authorization?: string): Promise<Reply> => {
     const servers = this.#servers;
+    const share = Math.ceil(Math.max(FIRST_TRY_TIME, this.settings.readTimeout) / 3);
+    let isBrief = request.method === "GET" || request.isRead === true;
     for (let tries = 1, at = this.#current; ; tries++, at++) {
+      const hasNext = tries < servers.length;
       try {
-        return await this.#exchangeWith(servers[at % servers.length] as Server, request);
+        const limited = isBrief && hasNext ? { ...request, timeout: share } : request;
+        return await this.#exchangeWith(servers[at % servers.length] as Server, limited, authorization);
       } catch (error) {
-        if (!(error instanceof RequestFailed && error.code === "tls_failed") || tries === servers.length) throw error;
+        if (!(error instanceof RequestFailed) || !hasNext || request.signal?.aborted) throw error;
+        if (error.code !== "tls_failed" && !isBrief) throw error;
+        isBrief &&= error.code === "tls_failed";
         this.log.atTimes(error.code, `${error.message} Trying the next URL.`);
       }
     }
-  }
+  };
 
-  async #exchangeWith(server: Server, request: Request): Promise<Reply> {
+  async #exchangeWith(server: Server, request: Request, authorization: string | undefined): Promise<Reply> {
     try {
-      const pending = this.#credentials.authorization(server);
-      const used = typeof pending === "object" ? await abortable(pending, request.signal) : pending;
-      let reply = await server.exchange(request, used);
-      if (reply.status === 401 && used !== undefined) {
-        this.#credentials.refused(used);
-        const latest = await this.#credentials.authorization(server);
-        if (latest !== used) reply = await server.exchange(request, latest);
-      }
+      const reply = await server.exchange(request, authorization);
       this.noteReply(server, reply);
       return reply;
     } catch (error) {
