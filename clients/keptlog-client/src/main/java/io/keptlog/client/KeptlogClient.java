@@ -3,8 +3,10 @@ package io.keptlog.client;
 
 import io.keptlog.client.internal.ActingAs;
 import io.keptlog.client.internal.Authenticator;
+import io.keptlog.client.internal.ClientAccess;
 import io.keptlog.client.internal.HostNames;
 import io.keptlog.client.internal.ReloadedFile;
+import io.keptlog.client.tasks.Jobs;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -31,13 +33,29 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KeptlogClient implements AutoCloseable {
     private final ClientContext context;
+    private final ClientAccess access;
+    private @Nullable Jobs jobs;
 
-    private KeptlogClient(ClientContext context) {
+    private KeptlogClient(ClientContext context, Duration retryTimeout) {
         this.context = context;
+        this.access = new ContextForTasks(context, retryTimeout);
     }
 
     public static Builder builder() {
         return new Builder();
+    }
+
+    /** Sends and manages the jobs of tasks, with the default settings. Each call returns the same object. */
+    public synchronized Jobs jobs() {
+        if (jobs == null) {
+            jobs = newJobs().build();
+        }
+        return jobs;
+    }
+
+    /** Prepares a {@link Jobs} with settings of its own, which lasts as long as this client. */
+    public Jobs.Builder newJobs() {
+        return new Jobs.Builder(this, access);
     }
 
     /** Prepares a producer, which sends to any topic. */
@@ -66,10 +84,10 @@ public final class KeptlogClient implements AutoCloseable {
         context.close();
     }
 
-    /** The settings of a client. It needs a token or a password. */
+    /** The settings of a client. It needs a token or a password, unless its server is {@code keptlog dev}. */
     public static final class Builder {
         private List<URI> urls = List.of(URI.create("http://127.0.0.1:3000"));
-        private @Nullable Supplier<Authenticator> authenticator;
+        private Supplier<Authenticator> authenticator = NoLogin::new;
         private @Nullable String actAs;
         private @Nullable Supplier<SSLContext> sslContext;
         private Duration requestTimeout = Duration.ofSeconds(30);
@@ -173,7 +191,7 @@ public final class KeptlogClient implements AutoCloseable {
             return this;
         }
 
-        /** How long calls of {@link Admin} and {@link Reader} retry while the server is busy or away. The default is 60 s. */
+        /** How long calls of {@link Jobs}, {@link Admin} and {@link Reader} retry while the server is busy or away. The default is 60 s. */
         public Builder retryTimeout(Duration timeout) {
             retryTimeout = Require.notNegative(timeout, "retryTimeout");
             return this;
@@ -187,12 +205,10 @@ public final class KeptlogClient implements AutoCloseable {
 
         /** Does not connect yet. */
         public KeptlogClient build() {
-            if (authenticator == null) {
-                throw new IllegalStateException("A client needs a token or a password.");
-            }
             Authenticator login = actAs == null ? authenticator.get() : new ActingAs(actAs, authenticator.get());
             return new KeptlogClient(
-                    new ClientContext(urls, sslContext, login, requestTimeout, retryTimeout, busyTime));
+                    new ClientContext(urls, sslContext, login, requestTimeout, retryTimeout, busyTime),
+                    retryTimeout);
         }
     }
 }

@@ -14,13 +14,14 @@ public class KeptlogException extends RuntimeException {
     /** See {@link #status()}. */
     private final int status;
 
-    KeptlogException(String code, int status, @Nullable String message, @Nullable Throwable cause) {
+    protected KeptlogException(String code, int status, @Nullable String message, @Nullable Throwable cause) {
         super(message, cause);
         this.code = code;
         this.status = status;
     }
 
-    static KeptlogException of(IOException failure) {
+    /** For a library that builds on this client. */
+    public static KeptlogException of(IOException failure) {
         if (failure instanceof ServerRefused refused) {
             return new KeptlogException(
                     refused.code().isEmpty() ? ServerRefused.PROXY_ERROR : refused.code(),
@@ -32,8 +33,8 @@ public class KeptlogException extends RuntimeException {
                 failure instanceof DamagedReply ? "checksum_mismatch" : "no_reply", 0, failure.getMessage(), failure);
     }
 
-    /** Also interrupts this thread again. */
-    static KeptlogException interrupted(InterruptedException cause) {
+    /** For a library that builds on this client. It also interrupts this thread again. */
+    public static KeptlogException interrupted(InterruptedException cause) {
         Thread.currentThread().interrupt();
         return new KeptlogException("interrupted", 0, "The thread was interrupted.", cause);
     }

@@ -2,7 +2,7 @@
 package io.keptlog.client;
 
 /** A message has no receipt, and the producer has stopped trying. */
-public final class SendException extends KeptlogException {
+public class SendException extends KeptlogException {
     private static final long serialVersionUID = 1;
 
     /** What became of the message. */
@@ -16,7 +16,8 @@ public final class SendException extends KeptlogException {
     /** See {@link #outcome()}. */
     private final Outcome outcome;
 
-    SendException(Outcome outcome, KeptlogException why) {
+    /** For a library that builds on this client. */
+    public SendException(Outcome outcome, KeptlogException why) {
         super(
                 why.code(),
                 why.status(),

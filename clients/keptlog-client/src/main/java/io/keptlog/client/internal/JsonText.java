@@ -83,7 +83,7 @@ public final class JsonText {
     }
 
     /** Reads a reply that has one job. Its result and its progress stay text, which {@link #of} returns. */
-    static ObjectNode readJob(Answer answer) throws IOException {
+    public static ObjectNode readJob(Answer answer) throws IOException {
         return read(answer, JsonText::readJob);
     }
 

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.tasks;
+
+import io.keptlog.client.KeptlogException;
+import io.keptlog.client.internal.JsonText;
+import io.keptlog.client.internal.Request;
+import io.keptlog.client.tasks.Lookups.Kind;
+import io.keptlog.client.tasks.Lookups.Question;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/** Asks the server about the jobs of one queue, and waits for their ends. The answers are in the order of the jobs. */
+final class JobFinder {
+    /** After its timeout, a wait still takes this long for the server's last answer. */
+    private static final Duration GRACE = Duration.ofSeconds(1);
+
+    private final RemoteQueue queue;
+
+    JobFinder(RemoteQueue queue) {
+        this.queue = queue;
+    }
+
+    /** Asks about jobs without waiting for them, and keeps trying for this long, plus a millisecond for each job. */
+    List<JsonNode> lookUp(Kind kind, List<JobAddress> jobs, Duration time) {
+        Question question = queue.lookups(kind).ask(jobs);
+        List<JsonNode> answers = question.await(
+                Collections.max(List.of(time, RemoteQueue.FIRST_TRY_TIME)).plusMillis(jobs.size()));
+        if (answers == null) {
+            throw question.silence();
+        }
+        return answers;
+    }
+
+    /**
+     * Returns the jobs when all of them have ended. For a job that has given way, it returns the survivor.
+     *
+     * @throws JobTimeoutException if one has not ended by the deadline
+     */
+    List<JsonNode> awaitEnds(List<JobAddress> jobs, Deadline deadline) {
+        boolean mayWait = !CurrentJob.worksOn(queue.stream, queue.name);
+        if (mayWait && !deadline.isOver()) {
+            // A waiting request would search for an id again in each round.
+            if (jobs.stream().anyMatch(job -> job.position == null)) {
+                List<JsonNode> found = look(jobs, deadline);
+                if (firstOpen(found) == null) {
+                    return found;
+                }
+            }
+            List<JsonNode> ended = queue.lookups(Kind.END).ask(jobs).await(deadline.left());
+            if (ended != null) {
+                return ended;
+            }
+        }
+        List<JsonNode> found = look(jobs, deadline);
+        JsonNode open = firstOpen(found);
+        if (open == null) {
+            return found;
+        }
+        if (mayWait || deadline.timeout().isZero()) {
+            throw deadline.missed(JobAddress.of(open), "is still " + JobState.of(open).wireName(), null);
+        }
+        throw new IllegalStateException("A handler must not wait for a job in \"" + queue.name
+                + "\", because its own worker would stop once all its threads wait. Use a batch with a last job, or"
+                + " give that job a queue with other workers.");
+    }
+
+    private List<JsonNode> look(List<JobAddress> jobs, Deadline deadline) {
+        Question question = queue.lookups(Kind.OUTCOME).ask(jobs);
+        List<JsonNode> found = question.await(deadline.left().plus(GRACE).plusMillis(jobs.size()));
+        if (found == null) {
+            throw deadline.missed(
+                    jobs.getFirst(), "is in an unknown state, because the server has not answered", question.silence());
+        }
+        return found;
+    }
+
+    private static @Nullable JsonNode firstOpen(List<JsonNode> jobs) {
+        return jobs.stream().filter(job -> !JobState.of(job).hasEnded()).findFirst().orElse(null);
+    }
+
+    /** Returns the name's running job, else its waiting one, else its last one. */
+    JsonNode named(JobName name, Duration time, Predicate<IOException> mayPass) {
+        String query = "?task=" + Request.encoded(name.task()) + "&name=" + Request.encoded(name.name())
+                + (name.key() == null ? "" : "&key=" + Request.encoded(name.key()));
+        try {
+            return queue.call(
+                    time,
+                    mayPass,
+                    (at, timeout) -> JsonText.readJob(
+                            queue.client.send(Request.of("GET", at.groupPath() + "/jobs/named" + query, timeout))));
+        } catch (KeptlogException e) {
+            if (RemoteQueue.isNotFound(e)) {
+                throw new JobNotFoundException("The queue \"" + queue.name + "\" has no job " + name + ".");
+            }
+            throw e;
+        }
+    }
+}

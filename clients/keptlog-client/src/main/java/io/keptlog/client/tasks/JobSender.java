@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.client.tasks;
+
+import io.keptlog.client.KeptlogException;
+import io.keptlog.client.tasks.Lookups.Kind;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+
+/** Makes all calls that create or cancel the jobs of one queue. Thread-safe. */
+final class JobSender {
+    private final JobQueue queue;
+    private final RemoteQueue remote;
+    private final @Nullable SendHook hook;
+    private final DirectSends direct;
+
+    JobSender(JobQueue queue, RemoteQueue remote, @Nullable SendHook hook) {
+        this.queue = queue;
+        this.remote = remote;
+        this.hook = hook;
+        this.direct = new DirectSends(remote);
+    }
+
+    /**
+     * Returns the addresses of the jobs, in their order.
+     *
+     * @param isBatch whether the last of the jobs waits for the others
+     * @param whole has the idempotency key of the whole call, if there is one
+     */
+    List<JobAddress> send(List<PreparedJob<?>> jobs, boolean isBatch, SendOptions whole) {
+        remote.client.requireOpen();
+        if ((isBatch || whole.idempotencyKey != null)
+                && jobs.stream().anyMatch(job -> job.options().idempotencyKey != null)) {
+            throw new IllegalArgumentException(
+                    "With a last job or an idempotency key for all jobs, none of them can have a key of its own.");
+        }
+        if (jobs.isEmpty()) {
+            return List.of();
+        }
+        if (hook == null) {
+            return store(jobs, isBatch, whole, Map.of());
+        }
+        String first = jobs.getFirst().task();
+        String task = jobs.stream().allMatch(job -> job.task().equals(first)) ? first : null;
+        var send = new SendHook.Send(remote.stream, remote.name, task, jobs.size(), new HashMap<>());
+        return hook.around(send, () -> {
+            send.headers().keySet().forEach(Names::header);
+            return store(jobs, isBatch, whole, send.headers());
+        });
+    }
+
+    private List<JobAddress> store(
+            List<PreparedJob<?>> jobs, boolean isBatch, SendOptions whole, Map<String, String> headers) {
+        List<SendRequest> requests = isBatch
+                ? List.of(SendRequest.ofBatch(jobs, whole.idempotencyKey, headers))
+                : SendRequest.of(jobs, whole.idempotencyKey, headers, false);
+        @Nullable JobAddress[] stored = new JobAddress[jobs.size()];
+        try {
+            direct.store(requests, stored);
+        } catch (KeptlogException e) {
+            boolean isPartial = !isBatch && Arrays.stream(stored).anyMatch(Objects::nonNull);
+            throw isPartial ? new SendManyException(e, handlesOf(jobs, stored)) : e;
+        }
+        return Arrays.stream(stored).map(Objects::requireNonNull).toList();
+    }
+
+    private List<@Nullable JobHandle<?>> handlesOf(List<PreparedJob<?>> jobs, @Nullable JobAddress[] stored) {
+        List<@Nullable JobHandle<?>> handles = new ArrayList<>();
+        for (int index = 0; index < stored.length; index++) {
+            JobAddress address = stored[index];
+            handles.add(address == null ? null : new JobHandle<>(queue, address, jobs.get(index).resultType()));
+        }
+        return Collections.unmodifiableList(handles);
+    }
+
+    /** Returns the job after the call. */
+    Optional<JsonNode> cancel(JobAddress job) {
+        return Optional.of(queue.finder()
+                .lookUp(Kind.CANCEL, List.of(job), remote.client.retryTimeout())
+                .getFirst());
+    }
+
+    /** Returns the number of cancelled jobs. */
+    OptionalLong cancelWaiting(String task, String name) {
+        Map<String, String> body = Map.of("task", task, "name", name);
+        return OptionalLong.of(remote.change("POST", at -> at.groupPath() + "/jobs/cancel-waiting", body)
+                .path("count")
+                .asLong());
+    }
+}
