@@ -424,6 +424,22 @@ paths:
         "200":
           description: The decision is stored as the topic's consumer_offset_durability says.
           content: {application/json: {schema: {$ref: "#/components/schemas/JobsDecided"}}}
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/bound:
+    get:
+      operationId: getJobBound
+      tags: [Claims]
+      summary: Name the jobs that are stored now
+      description: Needs poll_messages or manage_jobs. With this bound, the cancellation of a name can arrive late or twice, and still ends no later job.
+      responses:
+        "200":
+          description: The bound.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [bound]
+                properties:
+                  bound: {type: string, description: Pass it on as it is.}
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/cancel-waiting:
     post:
       operationId: cancelWaitingJobs
@@ -445,6 +461,7 @@ paths:
               properties:
                 name: {type: string, minLength: 1, maxLength: 255}
                 task: {type: string, description: "The whole name of the task. Without it, the call means the jobs that have no task."}
+                bound: {type: string, description: "The reply to GET .../jobs/bound. The jobs that were sent after that call stay."}
       responses:
         "200":
           description: The decision is stored as the topic's consumer_offset_durability says.
@@ -577,6 +594,7 @@ paths:
         - {name: replace, in: query, description: "The same, but the older job is skipped.", schema: {type: string}}
         - {name: last, in: query, description: "The last event waits until all others have ended, of which there can be 10,000. Needs Idempotency-Key and a single partition.", schema: {type: boolean}}
         - {name: ids, in: query, description: "The receipt lists each event's id, partition and offset. Needs Idempotency-Key, and at most 100,000 events.", schema: {type: boolean}}
+        - {name: withdrawn, in: query, description: "Stores the events as jobs that have expired, so that the same request without this parameter is only a repeat. Needs Idempotency-Key.", schema: {type: boolean}}
         - {name: group, in: query, description: "The receipt of a repeat lists the jobs that are cancelled in this group. Needs a single event, or ids.", schema: {type: string}}
         - name: Idempotency-Key
           in: header
@@ -1159,7 +1177,7 @@ components:
         description: A job by its id, a job by its position, or a range of offsets.
         additionalProperties: false
         properties:
-          id: {type: string, description: "The id of the job's message. Without a position, it must be an id that the server has made. With one, the message there must have this id."}
+          id: {type: string, description: "The id of the job's message. Without a position, it must be an id that the server has made, or a UUID of version 7. With one, the message there must have this id."}
           partition_id: {type: integer, format: int32, minimum: 0}
           offset: {type: integer, format: int64, minimum: 0}
           count: {type: integer, format: int32, minimum: 1, description: "Names so many jobs from the offset on. If the first has another id, all of them get an error."}

@@ -54,7 +54,9 @@ final class NameCalls {
             String limit = isBehind.test(machine)
                     ? Objects.requireNonNullElse(limiter.reason(machine), "Its newest messages cannot be read now.")
                     : null;
-            return new Decided(machine.names.cancel(JobName.id(call.task(), call.name()), call.dryRun()), null, limit);
+            long before = Objects.requireNonNullElse(call.beforeOffset(), Long.MAX_VALUE);
+            int count = machine.names.cancel(JobName.id(call.task(), call.name()), before, call.dryRun());
+            return new Decided(count, null, limit);
         });
         if (!call.dryRun()) {
             polls.wakeAll();

@@ -225,10 +225,10 @@ final class NameRules {
      * Skips the jobs of this name that are neither running nor dead, whatever their keys are, or only counts them.
      * Returns their number.
      */
-    int cancel(ByteString id, boolean dryRun) {
+    int cancel(ByteString id, long beforeOffset, boolean dryRun) {
         long[] waiting = index.all(id).stream()
                 .mapToLong(Entry::offset)
-                .filter(offset -> !require(offset).phase.isRunning())
+                .filter(offset -> offset < beforeOffset && !require(offset).phase.isRunning())
                 .toArray();
         if (!dryRun) {
             ends.end(OffsetRanges.of(waiting), JobEnds.Cause.SKIPPED);

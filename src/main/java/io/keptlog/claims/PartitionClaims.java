@@ -148,6 +148,7 @@ final class PartitionClaims {
                     case ClaimCall.ListResults c -> results.list(c, deadline);
                     case ClaimCall.KeepResults c -> batchResults.keep(c, deadline);
                     case ClaimCall.FindLabels c -> results.findLabels(c, deadline);
+                    case ClaimCall.ReadLabels c -> results.readLabels(c, deadline);
                     case ClaimCall.NoteResultLoss c -> results.noteLoss(c.cause(), deadline);
                     case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
                     case ClaimCall.Repeat c ->

@@ -11,9 +11,11 @@ import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.LabelPage;
 import io.keptlog.domain.claims.ResultLoss;
 import io.keptlog.domain.claims.ResultOffsets;
 import io.keptlog.domain.message.JobOptions;
+import io.keptlog.storage.results.LabelSearch;
 import io.keptlog.storage.results.ResultIndex;
 import io.keptlog.storage.results.ResultLog;
 import io.keptlog.storage.results.ResultLog.LostNodeException;
@@ -451,21 +453,33 @@ final class ResultStore {
         }
     }
 
-    /** Looks only among the jobs whose segments retention has deleted. */
     FoundLabels findLabels(ClaimCall.FindLabels call, Deadline deadline) {
+        return searchLabels(
+                FoundLabels.NONE, search -> search.find(call, Deadline.inMillis(SEARCH_MAX_MILLIS)), deadline);
+    }
+
+    LabelPage readLabels(ClaimCall.ReadLabels call, Deadline deadline) {
+        return searchLabels(
+                new LabelPage(Map.of(), call.toOffset()),
+                search -> search.read(call, Deadline.inMillis(SEARCH_MAX_MILLIS)),
+                deadline);
+    }
+
+    /** Looks only among the jobs whose segments retention has deleted. */
+    private <R> R searchLabels(R withoutLabels, Function<LabelSearch, R> search, Deadline deadline) {
         ResultIndex index = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
                         .results
                         .index())
                 .result();
         ResultLog log = index.hasLabels() ? findLog() : null;
         if (log == null) {
-            return FoundLabels.NONE;
+            return withoutLabels;
         }
         long endOffset = partition.log().status().firstOffset();
         try {
-            return log.findLabels(index, call, endOffset, Deadline.inMillis(SEARCH_MAX_MILLIS));
+            return search.apply(log.labels(index, endOffset));
         } catch (LostNodeException e) {
-            return log.findLabels(repaired(index, deadline), call, endOffset, Deadline.inMillis(SEARCH_MAX_MILLIS));
+            return search.apply(log.labels(repaired(index, deadline), endOffset));
         }
     }
 

@@ -121,6 +121,7 @@ class OpenApiConfiguration {
             "skipJobs",
             "cancelJob",
             "cancelWaitingJobs",
+            "getJobBound",
             "clearLostJobs",
             "startMoveTask",
             "resetConsumerGroup",

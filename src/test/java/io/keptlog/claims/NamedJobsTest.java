@@ -112,7 +112,7 @@ class NamedJobsTest {
     }
 
     private Decided cancel(String task, String name) {
-        return node.call(new ClaimCall.CancelName(task, name, false));
+        return node.call(new ClaimCall.CancelName(task, name, false, null));
     }
 
     private static Skip gaveWayTo(long survivor) {

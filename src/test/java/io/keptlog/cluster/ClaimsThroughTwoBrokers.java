@@ -153,7 +153,11 @@ final class ClaimsThroughTwoBrokers {
                     .get(one.path() + "/jobs/0/" + offset + "?follow=true")
                     .has("/offset", offset + 1);
             through.user().get(one.path() + "/jobs/named?task=t&name=a").has("/offset", offset + 1);
-            through.post("/jobs/cancel-waiting", "{'name': 'a', 'task': 't'}").has("/count", 1);
+            String bound = through.user().get(one.path() + "/jobs/bound").text("/bound");
+            through.post("/jobs/cancel-waiting", "{'name': 'a', 'task': 't', 'bound': 'b'}")
+                    .has("/count", 0);
+            through.post("/jobs/cancel-waiting", "{'name': 'a', 'task': 't', 'bound': '" + bound + "'}")
+                    .has("/count", 1);
             through.claim("").expect(204);
             offset += 2;
         }

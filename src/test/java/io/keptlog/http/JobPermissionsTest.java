@@ -65,6 +65,7 @@ class JobPermissionsTest {
         reader.claim("").refused(403);
         reader.post("/jobs/0/1/cancel", "").refused(403);
         reader.post("/jobs/cancel-waiting", "{'name': 'a'}").refused(403);
+        reader.user().get(reader.path() + "/jobs/bound").refused(403);
         String named = "{'jobs': [{'partition_id': 0, 'offset': 1}]}";
         reader.post("/jobs/lookup", named).has("/jobs/0/state", "ready");
         reader.post("/jobs/cancel", named).refused(403);

@@ -72,9 +72,10 @@ class RevokedCallerTest {
             deleteConsumerGroup deleteConsumerOffset deleteInbox deletePartitions deletePersonalAccessToken deleteQueue
             deleteSchedule deleteSegments deleteSnsTopic deleteStream deleteTopic deleteUser deleteUserAccessKey
             deleteUserToken explainToken explainTopic exportDefinitions extendClaim getAllGroupRates getArchive
-            getAttention getClient getClusterMetadata getClusterStatus getConsumerOffset getGroupRates getMetrics
-            getPersistence getQueue getReplication getSchedule getServerDurability getSnsTopic getStats getStatsHistory
-            getStream getTopic getUser listAccessKeys listBookies listClients listConsumers listInboxes listJobFailures
+            getAttention getClient getClusterMetadata getClusterStatus getConsumerOffset getGroupRates getJobBound
+            getMetrics getPersistence getQueue getReplication getSchedule getServerDurability getSnsTopic getStats
+            getStatsHistory getStream getTopic getUser listAccessKeys listBookies listClients listConsumers listInboxes
+            listJobFailures
             listMoveTasks listOptions listOwnedPartitions listPartitionOwners listPersonalAccessTokens listQueues
             listRecoveryReports listSignInIssuers listSnsTopics listStreams listTopics listUserAccessKeys listUserTokens
             listUsers listWorkers listZooKeeperServers login loginWithPersonalAccessToken logout pauseSchedule ping

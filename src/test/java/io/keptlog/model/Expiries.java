@@ -39,6 +39,15 @@ final class Expiries {
         }
     }
 
+    /** A withdrawn job has expired before it is stored. */
+    void withdraw(Message message) {
+        message.expiresMillis = 1;
+        message.meantForMillis = 1;
+        message.dueMillis = 0;
+        message.mayHaveTime = true;
+        messages.add(message);
+    }
+
     static void addTo(Map<String, String> event, Message message) {
         if (message.expiresMillis > 0) {
             event.put("expires", message.expiresMillis + "ms");

@@ -2,16 +2,20 @@
 package io.keptlog.model;
 
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.SenderIds;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.function.Supplier;
+import java.util.function.Function;
 
 /** Sends jobs with different keys and options under one idempotency key, as a library's {@code send_many} does. */
 final class JobSends {
+    /** How long before its arrival an outbox has made an id, by a clock that may be five minutes ahead. */
+    private static final List<Long> AGES_MILLIS = List.of(0L, 40_000L, 300_000L, -300_000L, 86_400_000L);
+
     private JobSends() {}
 
     static void many(Model model, Dice dice) {
@@ -30,19 +34,27 @@ final class JobSends {
             event.values().removeIf(Objects::isNull);
             model.expiries.give(List.of(message), dice);
             Expiries.addTo(event, message);
+            if (model.swarm.has("outbox")) {
+                message.hasSendersId = true;
+                event.put("id", SenderIds.of(model.now() - dice.pick(AGES_MILLIS.stream()), message.name.hashCode()));
+            }
             messages.add(message);
             events.add(event);
         }
         String group = topic.groups.isEmpty() ? "none" : topic.groups.getFirst().name;
-        Supplier<Api.Call> request = () -> model.api.http(
+        boolean withdrawn = model.swarm.has("outbox") && dice.oneIn(4);
+        if (withdrawn) {
+            messages.forEach(model.expiries::withdraw);
+        }
+        Function<String, Api.Call> request = query -> model.api.http(
                 "POST",
-                topic.path + "/events?ids=true&group=" + group,
+                topic.path + "/events?ids=true&group=" + group + query,
                 Map.of("events", events),
                 "Content-Type",
                 "application/vnd.keptlog.events+json",
                 "Idempotency-Key",
                 messages.getFirst().name);
-        Api.Call call = request.get();
+        Api.Call call = request.apply(withdrawn ? "&withdrawn=true" : "");
         Reply reply = call.once();
         if (reply.status() < 0) {
             reply = call.once();
@@ -58,8 +70,10 @@ final class JobSends {
         }
         if (messages.stream().allMatch(message -> message.synced)) {
             // Only events that retention has not deleted can be compared.
-            boolean isLater =
-                    dice.oneIn(2) && topic.expiryMillis() == 0 && !topic.options.containsKey("max_topic_size");
+            boolean isLater = !withdrawn
+                    && dice.oneIn(2)
+                    && topic.expiryMillis() == 0
+                    && !topic.options.containsKey("max_topic_size");
             if (isLater) {
                 events.getLast().remove("deliver_after");
                 events.getLast()
@@ -67,7 +81,9 @@ final class JobSends {
                                 "deliver_at",
                                 Instant.ofEpochMilli(model.now() + 7_000).toString());
             }
-            repeat(topic, isLater ? request.get() : call, reply, dice);
+            // Whichever of a send and its withdrawal comes second is a repeat.
+            boolean withdraws = !withdrawn && !isLater && model.swarm.has("outbox") && dice.oneIn(3);
+            repeat(topic, request.apply(withdraws ? "&withdrawn=true" : ""), reply, dice);
         }
     }
 

@@ -69,8 +69,9 @@ final class Lookups {
     private static void require(Group group, JsonNode event, JsonNode answer, boolean waits, Reply reply) {
         Job job = group.job(group.topic.identify(event));
         if (answer.has("error")) {
-            // An id that a sender has chosen says nothing about its message's place.
-            boolean isSearched = answer.at("/error/reason").asString().contains("has made this id");
+            // Unless it has version 7, an id that a sender has chosen says nothing about its message's place.
+            boolean isSearched = !job.message.hasSendersId
+                    && answer.at("/error/reason").asString().contains("has made this id");
             Rule.STATE_IS_NO_GUESS.require(
                     answer.at("/error/status").asInt() != 404
                             || !job.isOwed()

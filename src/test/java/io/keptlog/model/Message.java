@@ -62,6 +62,9 @@ final class Message {
     @Nullable
     String id;
 
+    /** Its sender has made that id, as an outbox does. */
+    boolean hasSendersId;
+
     int partition = UNKNOWN;
     long offset = UNKNOWN;
 

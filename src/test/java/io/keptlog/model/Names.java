@@ -107,11 +107,37 @@ final class Names {
         if (any.message.task != null) {
             body.put("task", any.message.task);
         }
+        Reply bound = model.swarm.has("outbox")
+                ? model.api.http("GET", group.path + "/jobs/bound", "").once()
+                : null;
+        int crashes = model.crashes;
+        if (bound == null || !Api.isDone(bound)) {
+            cancel(any, body, null);
+            return;
+        }
+        body.put("bound", bound.text("/bound"));
+        cancel(any, body, null);
+        // A power cut could give an offset within the bound to the next job.
+        if (model.crashes == crashes) {
+            Message later = Sends.create(group.topic, any.message.key, 0, false);
+            later.task = any.message.task;
+            later.jobName = any.message.jobName;
+            send(List.of(later), false);
+            cancel(any, body, later);
+        }
+    }
+
+    /** @param spared was sent after the body's bound was read */
+    @SuppressWarnings("ReferenceEquality")
+    private static void cancel(Job any, Map<String, String> body, @Nullable Message spared) {
+        Group group = any.group;
+        Model model = group.topic.model;
         Reply reply = model.api
                 .http("POST", group.path + "/jobs/cancel-waiting", body)
                 .once(model.swarm.has("small thresholds") ? new int[] {503} : new int[0]);
         List<Job> notRunning = any.names
                 .ofAllKeys()
+                .filter(one -> one.message != spared)
                 .filter(one -> !one.names.isOriginal() || one.delivery == null || !one.delivery.holds(one))
                 .toList();
         List<Job> waiting = notRunning.stream()

@@ -8,6 +8,7 @@ import io.keptlog.model.server.Machine;
 import io.keptlog.model.server.Server;
 import io.keptlog.model.server.SimulatedServer;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.SenderIds;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -102,6 +103,40 @@ class ResultHistoriesTest extends WrittenHistory {
         idle("1m");
         assertThat(filesWithResults(topic)).isEmpty();
         delete(brief);
+    }
+
+    @Test
+    void aResultWithoutItsMessageIsFoundByAnIdThatItsSenderMadeADayBefore() {
+        Group queue = queue("q0");
+        set(queue, "result_expiry", "30d");
+        String id = SenderIds.of(model.now(), 1);
+        runWithResults(queue, 1);
+        idle("1d");
+        step("send");
+        Message late = Sends.create(queue.topic, null, 0, false);
+        Reply sent = model.api
+                .http(
+                        "POST",
+                        queue.topic.path + "/events",
+                        late.payload,
+                        "Content-Type",
+                        "text/plain",
+                        "Keptlog-Message-Id",
+                        id)
+                .once();
+        Sends.record(List.of(late), sent, false);
+        acknowledgeWith(queue, LARGE);
+
+        idle("6d");
+
+        for (int search = 0; search < 2; search++) {
+            Reply found = model.api
+                    .http("POST", queue.path + "/jobs/lookup", Map.of("jobs", List.of(Map.of("id", id))))
+                    .once();
+            found.has("/jobs/0/offset", 1).has("/jobs/0/result", LARGE);
+            assertThat(found.at("/jobs/0").has("text")).isFalse();
+        }
+        delete(queue);
     }
 
     @Test

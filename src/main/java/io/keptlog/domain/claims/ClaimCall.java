@@ -488,13 +488,27 @@ public sealed interface ClaimCall<R> {
      * Looks for the results of jobs whose segments retention has deleted. Brokers know this call from the format {@code
      * BEGUN_JOBS} on.
      *
-     * @param ids that the server has made, in the order of their times
+     * @param ids that have a time, in the order of their times
      * @param beforeMicros with {@code afterMicros}, how far from the time in its id a message may have been appended
      */
     record FindLabels(List<UUID> ids, long beforeMicros, long afterMicros) implements ClaimCall<FoundLabels> {
         @Override
         public Class<FoundLabels> replyType() {
             return FoundLabels.class;
+        }
+    }
+
+    /**
+     * Returns the first labels in a range of the jobs whose segments retention has deleted. Brokers know this call from
+     * the format {@code BEGUN_JOBS} on.
+     *
+     * @param toOffset exclusive
+     * @param sinceMicros it leaves out the jobs that were appended before this time
+     */
+    record ReadLabels(long fromOffset, long toOffset, long sinceMicros) implements ClaimCall<LabelPage> {
+        @Override
+        public Class<LabelPage> replyType() {
+            return LabelPage.class;
         }
     }
 
@@ -524,8 +538,10 @@ public sealed interface ClaimCall<R> {
      * has not read to the log's end yet, and the call must be repeated.
      *
      * @param task null for the jobs that have none
+     * @param beforeOffset null for all jobs. Brokers know it from the format {@code BEGUN_JOBS} on
      */
-    record CancelName(@Nullable String task, String name, boolean dryRun) implements ClaimCall<Decided> {
+    record CancelName(@Nullable String task, String name, boolean dryRun, @Nullable Long beforeOffset)
+            implements ClaimCall<Decided> {
         @Override
         public Class<Decided> replyType() {
             return Decided.class;

@@ -195,6 +195,13 @@ public record EventAttributes(
         return key == null && name != null ? withKey(name.bytes()) : this;
     }
 
+    /** Returns the attributes of a job that has expired long ago. It has no name, but goes to the same partition. */
+    public EventAttributes withdrawn() {
+        return keyedByName()
+                .withDeliverAt(1)
+                .withJobOptions(JobOptions.NONE.withExpires(1).meantFor(1));
+    }
+
     /** The bytes that these attributes add to a record. */
     public int storedLength() {
         return (int) storedLength(key, contentType, headers)

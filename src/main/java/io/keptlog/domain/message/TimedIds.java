@@ -8,10 +8,14 @@ import java.util.UUID;
  * The layout of the message ids that the server makes. They have the form of a version 4 UUID, whose first 48 bits are
  * the Unix time in milliseconds. That time tells a search where to look first. It is only a hint, because a sender can
  * choose an id of the same form, and clocks can be wrong.
+ *
+ * <p>A sender that needs a job's id before the send makes a UUID of version 7, which begins with the time too.
  */
 public final class TimedIds {
     private static final int TIME_SHIFT = 16;
     private static final long VERSION = 0x4000;
+    private static final long SENDERS_VERSION = 0x7000;
+    private static final long VERSION_BITS = 0xF000;
 
     /** The bits between the version and the variant. */
     private static final long SPARE = 0xFFF;
@@ -33,14 +37,23 @@ public final class TimedIds {
         return random >>> 2 | Long.MIN_VALUE;
     }
 
-    /** Returns the Unix time in milliseconds at which the server made this id, if the server made it. */
+    /** Returns the Unix time in milliseconds at which this id was made, if it {@link #hasTime has a time}. */
     public static long millis(UUID id) {
-        return id.getMostSignificantBits() >>> TIME_SHIFT;
+        return millis(id.getMostSignificantBits());
     }
 
-    /** Returns false for an id that the server cannot have made, such as a UUID of version 7. */
-    public static boolean hasTheForm(UUID id) {
-        return id.version() == 4 && id.variant() == 2;
+    public static long millis(long high) {
+        return high >>> TIME_SHIFT;
+    }
+
+    /** Returns whether this is the high half of a UUID of version 7. */
+    public static boolean isOfSender(long high) {
+        return (high & VERSION_BITS) == SENDERS_VERSION;
+    }
+
+    /** Returns whether the server may have made this id, or it is a UUID of version 7. */
+    public static boolean hasTime(UUID id) {
+        return (id.version() == 4 || id.version() == 7) && id.variant() == 2;
     }
 
     public static boolean pointsToTopic(UUID id, int topicId) {

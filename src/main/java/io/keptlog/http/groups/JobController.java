@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestMapping;
@@ -185,7 +186,22 @@ public class JobController {
         replies.one(job, false, response);
     }
 
-    record WaitingJobs(@Nullable String name, @Nullable String task) {}
+    record BoundReply(String bound) {}
+
+    @Operation(hidden = true)
+    @GetMapping("/bound")
+    BoundReply getJobBound(HttpServletRequest request, @PathVariable("group_id") String group) {
+        GroupName name = name(request, group, AccessControl::cancelJobs);
+        Extras.refuseAll(request, NO_PARAMETERS);
+        JobBound bound = cancellation.presentBound(name);
+        CallerCheck.current().ifOld();
+        return new BoundReply(bound.text());
+    }
+
+    record WaitingJobs(
+            @Nullable String name,
+            @Nullable String task,
+            @Nullable String bound) {}
 
     record CancelledReply(long count) {}
 
@@ -194,12 +210,14 @@ public class JobController {
     CancelledReply cancelWaitingJobs(HttpServletRequest request, @PathVariable("group_id") String group)
             throws IOException {
         GroupName name = name(request, group, AccessControl::cancelJobs);
-        WaitingJobs body = StrictBody.read(request, mapper, WaitingJobs.class, List.of("name", "task"), List::of);
+        WaitingJobs body =
+                StrictBody.read(request, mapper, WaitingJobs.class, List.of("name", TASK, JobBound.MEMBER), List::of);
         Extras.refuseAll(request, NO_PARAMETERS);
         long count = cancellation.cancelWaiting(
                 name,
                 body.task() == null ? null : TaskName.checked(body.task(), "task"),
-                JobOptions.Name.checked(Objects.requireNonNullElse(body.name(), ""), "name"));
+                JobOptions.Name.checked(Objects.requireNonNullElse(body.name(), ""), "name"),
+                body.bound() == null ? null : JobBound.parse(body.bound()));
         request.setAttribute(DECISION, count + " waiting jobs, by name");
         CallerCheck.current().ifOld();
         return new CancelledReply(count);

@@ -77,6 +77,7 @@ public class SendEventsHandler {
                     Mode.REPLACE.wireName(),
                     JobOptions.LAST,
                     SendRequest.IDS,
+                    SendRequest.WITHDRAWN,
                     CancelledRepeats.GROUP),
             List.of(
                     KEY,
@@ -169,7 +170,8 @@ public class SendEventsHandler {
                 storedTask(form.shared().headers()),
                 form.shared().jobOptions(),
                 WireValues.flag(parameter(request, JobOptions.LAST), JobOptions.LAST),
-                WireValues.flag(parameter(request, SendRequest.IDS), SendRequest.IDS));
+                WireValues.flag(parameter(request, SendRequest.IDS), SendRequest.IDS),
+                WireValues.flag(parameter(request, SendRequest.WITHDRAWN), SendRequest.WITHDRAWN));
         store(send, form, group(request, send, form), CallerCheck.current()::ifOld, count -> {}, request, response);
     }
 
@@ -226,6 +228,7 @@ public class SendEventsHandler {
                 inbox,
                 null,
                 JobOptions.NONE,
+                false,
                 false,
                 false);
         // Checking an inbox's secret is cheap, so do it before every batch. A revoked inbox then stores nothing more.

@@ -16,12 +16,14 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The offsets to which a retry or a skip is limited: those that a dry run has counted, or those that an earlier call has
- * not reached. The caller keeps them as text, so any broker can continue. A partition is named by its incarnation, so
- * none of its offsets is in the bound after a purge. Not thread-safe.
+ * not reached. The cancellation of a name can be limited to those that existed at some time. The caller keeps them as
+ * text, so any broker can continue. A partition is named by its incarnation, so none of its offsets is in the bound
+ * after a purge. Not thread-safe.
  *
  * <p>The text is a {@code b}, and for each partition an underscore, its incarnation, and the distances between the
  * beginnings and ends of its ranges. Each {@link Block} follows with a colon, its beginning, its length and its
@@ -64,9 +66,15 @@ public final class JobBound {
 
     /** Returns a bound that has every offset of these partitions. */
     static JobBound all(Collection<PartitionSpec> partitions) {
-        var all = new JobBound();
-        partitions.forEach(partition -> all.of(partition.incarnation()).add(Range.closedOpen(0L, Long.MAX_VALUE)));
-        return all;
+        return before(partitions, partition -> Long.MAX_VALUE);
+    }
+
+    /** Returns a bound that has the offsets before each partition's end. */
+    static JobBound before(Collection<PartitionSpec> partitions, ToLongFunction<PartitionSpec> ends) {
+        var bound = new JobBound();
+        partitions.forEach(
+                partition -> bound.of(partition.incarnation()).add(Range.closedOpen(0L, ends.applyAsLong(partition))));
+        return bound;
     }
 
     JobBound copy() {

@@ -19,9 +19,11 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Decided;
 import io.keptlog.domain.message.JobOptions;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.service.FormatGate;
 import io.keptlog.service.groups.ClaimService.Group;
 import io.keptlog.service.groups.ClaimService.GroupName;
 import io.keptlog.storage.Catalog;
+import io.keptlog.storage.Format;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedSet;
@@ -154,30 +156,52 @@ public final class JobCancellation {
                 1);
     }
 
+    /** Returns a bound that has all jobs that are stored now, and no later one. */
+    public JobBound presentBound(GroupName groupName) {
+        return JobBound.before(
+                Group.find(catalog.state(), groupName).topic().specs(),
+                partition -> lookup.open(partition).status().visibleEnd());
+    }
+
     /**
      * Skips the jobs of this task and name that are neither running nor dead, and returns their number. A name can be in
      * any partition, because its jobs may have keys of their own. After an error, some of them may be skipped.
      *
      * @param task null for the jobs that have none
-     * @throws KeptlogException SERVER_BUSY if the group cannot read to the end of a partition now
+     * @param bound a result of {@link #presentBound}, whose later jobs stay; null for all jobs
+     * @throws KeptlogException SERVER_BUSY if the group cannot read to the end of a partition now, UPGRADE_IN_PROGRESS
      */
-    public long cancelWaiting(GroupName groupName, @Nullable String task, String name) {
+    public long cancelWaiting(GroupName groupName, @Nullable String task, String name, @Nullable JobBound bound) {
+        if (bound != null) {
+            new FormatGate(catalog).require(Format.BEGUN_JOBS, "Cancellations with a bound");
+        }
         Group group = Group.find(catalog.state(), groupName);
         var enough = Deadline.inMillis(READING_MAX_MILLIS);
         if (!group.entry().claimed()) {
             // A call that is about nothing must not make the group hold back retention.
-            if (callAll(group, new ClaimCall.CancelName(task, name, true), enough) == 0) {
+            if (callAll(group, task, name, bound, true, enough) == 0) {
                 return 0;
             }
             group = claims.beginDecisions(groupName);
         }
-        return callAll(group, new ClaimCall.CancelName(task, name, false), enough);
+        return callAll(group, task, name, bound, false, enough);
     }
 
-    private long callAll(Group group, ClaimCall.CancelName call, Deadline enough) {
+    private long callAll(
+            Group group,
+            @Nullable String task,
+            String name,
+            @Nullable JobBound bound,
+            boolean dryRun,
+            Deadline enough) {
         long count = 0;
         String limit = null;
         for (PartitionSpec partition : group.topic().specs()) {
+            Range<Long> offsets = bound == null ? null : bound.span(partition);
+            if (bound != null && offsets == null) {
+                continue;
+            }
+            var call = new ClaimCall.CancelName(task, name, dryRun, offsets == null ? null : offsets.upperEndpoint());
             Decided decided;
             do {
                 CallerCheck.current().ifOld();
@@ -188,7 +212,7 @@ public final class JobCancellation {
                 limit = Objects.requireNonNullElse(decided.limit(), "Call again.");
             }
         }
-        if (limit != null && (count == 0 || !call.dryRun())) {
+        if (limit != null && (count == 0 || !dryRun)) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY,
                     "Jobs of this name may be left, because the group has not read all its jobs. " + limit,

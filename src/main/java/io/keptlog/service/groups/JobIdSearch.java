@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.ImmutableSet;
 import com.google.common.graph.Traverser;
 import io.keptlog.domain.Deadline;
@@ -10,6 +11,7 @@ import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.FoundLabels;
@@ -18,6 +20,8 @@ import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.LabelPage;
+import io.keptlog.domain.message.TimedIds;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
@@ -51,7 +55,8 @@ import org.jspecify.annotations.Nullable;
  * two steps. Thread-safe.
  *
  * <p>First, if the server made the id, the id says when its message was sent. An {@link OriginalSearch} then finds
- * the original message with a few reads.
+ * the original message with a few reads. The same holds for a UUID of version 7, except that its message may have
+ * arrived much later, which a {@link StraySearch} covers.
  *
  * <p>Second, a <i>scan</i> reads messages from the newest to the oldest. It divides the past into periods, and finishes
  * one period in all partitions before it begins the next. It returns a page with a cursor whenever its time is over. If
@@ -61,6 +66,7 @@ import org.jspecify.annotations.Nullable;
 public final class JobIdSearch {
     private static final int PAGE_MAX_MILLIS = 2_000;
     private static final int PAGE_MAX_JOBS = 100;
+    private static final int REMEMBERED_PARTITIONS_MAX = 2_000;
 
     /**
      * How far back each period of a scan reaches. One more period has all older messages. The first ones are short, so
@@ -80,6 +86,13 @@ public final class JobIdSearch {
     private final JobLookup lookup;
     private final InstantSource clock;
     private final PartitionQuestions.OpenCalls openCalls = new PartitionQuestions.OpenCalls();
+
+    /** By the incarnations of their partitions. Each starts afresh after a day, because its blocks only grow. */
+    private final Map<Long, StrayIds> strays = CacheBuilder.newBuilder()
+            .maximumSize(REMEMBERED_PARTITIONS_MAX)
+            .expireAfterWrite(Duration.ofDays(1))
+            .<Long, StrayIds>build()
+            .asMap();
 
     public JobIdSearch(Catalog catalog, OpenLogs openLogs, JobLookup lookup, InstantSource clock) {
         this.catalog = catalog;
@@ -116,7 +129,7 @@ public final class JobIdSearch {
     }
 
     /**
-     * Looks only for the original message, around the time in its id. So it finds neither copies nor messages whose
+     * Looks only for the original message, by the time in its id. So it finds neither copies nor messages whose
      * task has this id. The page has no cursor, and is never marked as complete.
      *
      * @param mayPoll the search leaves out all other topics
@@ -146,24 +159,65 @@ public final class JobIdSearch {
     }
 
     private OriginalSearch.Result findOriginals(List<TopicPartition> partitions, Collection<UUID> ids, long nowMicros) {
+        OriginalSearch.Result near;
         try (var questions = new PartitionQuestions(openCalls, isRemote(partitions))) {
-            return new OriginalSearch(ids, nowMicros, questions, this::open, this::findLabels).run(partitions);
+            near = new OriginalSearch(ids, nowMicros, questions, this::open, this::findLabels).run(partitions);
+        }
+        List<UUID> ofSenders = ids.stream()
+                .filter(id -> TimedIds.isOfSender(id.getMostSignificantBits()) && TimedIds.hasTime(id))
+                .filter(id -> !near.found().containsKey(id))
+                .toList();
+        if (ofSenders.isEmpty()) {
+            return near;
+        }
+        try (var questions = new PartitionQuestions(openCalls, isRemote(partitions))) {
+            return near.and(new StraySearch(ofSenders, questions, new StraySources())
+                    .run(partitions.stream().filter(where -> !near.hasFailed(where)).toList()));
         }
     }
 
-    /** Asks each group that has results in this partition, unless retention has deleted no message there. */
-    private FoundLabels findLabels(TopicPartition where, ClaimCall.FindLabels call) {
-        if (!catalog.uses(Format.BEGUN_JOBS)
-                || lookup.open(where.partition()).status().firstOffset() == 0) {
-            return FoundLabels.NONE;
+    private final class StraySources implements StraySearch.Sources {
+        @Override
+        public MessageScan messages(TopicPartition where) {
+            return open(where);
         }
+
+        @Override
+        public LabelPage labels(TopicPartition where, ClaimCall.ReadLabels call) {
+            Map<Long, JobLabel> labels = new HashMap<>();
+            long next = call.toOffset();
+            for (GroupEntry group : groupsWithLabels(where, call.fromOffset())) {
+                LabelPage ofGroup = lookup.call(where.partition(), group, call);
+                labels.putAll(ofGroup.byOffset());
+                next = Math.min(next, ofGroup.nextOffset());
+            }
+            return new LabelPage(labels, next);
+        }
+
+        @Override
+        public StrayIds strays(PartitionSpec partition) {
+            return strays.computeIfAbsent(partition.incarnation(), first -> new StrayIds());
+        }
+    }
+
+    /** Returns the groups that have results in this partition, unless retention has deleted nothing from this offset on. */
+    private List<GroupEntry> groupsWithLabels(TopicPartition where, long fromOffset) {
+        var logs = where.topic().partitions().get(where.partitionId()).resultLogs();
+        if (logs.isEmpty()
+                || !catalog.uses(Format.BEGUN_JOBS)
+                || lookup.open(where.partition()).status().firstOffset() <= fromOffset) {
+            return List.of();
+        }
+        return logs.stream()
+                .map(log -> Objects.requireNonNull(where.topic().groups().get(log.groupId())))
+                .toList();
+    }
+
+    private FoundLabels findLabels(TopicPartition where, ClaimCall.FindLabels call) {
         Map<Long, JobLabel> labels = new HashMap<>();
         boolean complete = true;
-        for (var log : where.topic().partitions().get(where.partitionId()).resultLogs()) {
-            FoundLabels ofGroup = lookup.call(
-                    where.partition(),
-                    Objects.requireNonNull(where.topic().groups().get(log.groupId())),
-                    call);
+        for (GroupEntry group : groupsWithLabels(where, 0)) {
+            FoundLabels ofGroup = lookup.call(where.partition(), group, call);
             labels.putAll(ofGroup.byOffset());
             complete &= ofGroup.complete();
         }

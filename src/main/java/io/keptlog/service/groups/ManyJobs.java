@@ -553,7 +553,8 @@ public final class ManyJobs {
                 ? KeptlogException.retryable(ErrorCode.SERVER_BUSY, "The search for this id ran out of time.", 1)
                 : new KeptlogException(
                         ErrorCode.NOT_FOUND,
-                        "The topic has no message for which the server has made this id. Retention may have deleted it.",
+                        "The topic has no message with this id, if the server has made this id or it is a UUID of version"
+                                + " 7. The message may not have arrived yet, or retention may have deleted it.",
                         "id");
     }
 }

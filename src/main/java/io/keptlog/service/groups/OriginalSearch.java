@@ -28,10 +28,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the messages whose ids the server has made, by reading ever wider ranges around the times in those ids. It
+ * Finds the messages whose ids have a time, by reading ever wider ranges around the times in those ids. It
  * finds only an <i>original</i>, which is the message as it was sent, and not a copy in a dead letter topic. Ids that
  * were made at about the same time share their reads. If no log has an id, it asks the groups, whose results outlast
  * their messages. For one search, on one thread.
@@ -59,7 +60,21 @@ final class OriginalSearch {
      * @param failures the partitions that could not be read
      * @param timedOutIn a partition that the search had no time to finish; null if there is none, or all ids are found
      */
-    record Result(Map<UUID, Original> found, List<Failure> failures, @Nullable TopicPartition timedOutIn) {}
+    record Result(Map<UUID, Original> found, List<Failure> failures, @Nullable TopicPartition timedOutIn) {
+        boolean hasFailed(TopicPartition where) {
+            return failures.stream().anyMatch(failure -> failure.where.partition().equals(where.partition()));
+        }
+
+        /** Adds what a further search for some of the missing ids has brought. */
+        Result and(Result further) {
+            var all = new HashMap<>(found);
+            all.putAll(further.found);
+            return new Result(
+                    all,
+                    Stream.concat(failures.stream(), further.failures.stream()).toList(),
+                    timedOutIn != null ? timedOutIn : further.timedOutIn);
+        }
+    }
 
     /** @param to exclusive */
     private record Offsets(long from, long to) {}
@@ -82,7 +97,7 @@ final class OriginalSearch {
     /** The partitions that have not been searched at all distances. */
     private final SequencedMap<PartitionSpec, TopicPartition> unfinished = new LinkedHashMap<>();
 
-    /** @param wanted it leaves out the ids that the server cannot have made, because the time in them means nothing */
+    /** @param wanted it leaves out the ids that have no time, or whose time has not come */
     OriginalSearch(
             Collection<UUID> wanted,
             long nowMicros,
@@ -93,7 +108,7 @@ final class OriginalSearch {
         this.questions = questions;
         this.scans = scans;
         ids = wanted.stream()
-                .filter(id -> TimedIds.hasTheForm(id) && madeMicros(id) <= nowMicros + micros(SKEW_MAX))
+                .filter(id -> TimedIds.hasTime(id) && madeMicros(id) <= nowMicros + micros(SKEW_MAX))
                 .sorted(Comparator.comparingLong(TimedIds::millis))
                 .toList();
         lowHalves =
@@ -257,7 +272,7 @@ final class OriginalSearch {
      * server has given them a {@link Routing}. A message that SNS has delivered has one too, but it is an original,
      * which shows in an id that was made for this topic.
      */
-    private static boolean isCopy(RecordReader message, UUID id, TopicEntry topic) {
+    static boolean isCopy(RecordReader message, UUID id, TopicEntry topic) {
         Routing routing = message.attributes().routing();
         return routing instanceof Routing.Origin || (routing != null && !TimedIds.pointsToTopic(id, topic.id()));
     }

@@ -263,6 +263,9 @@ public final class EventBatches implements EventSink, AutoCloseable {
     }
 
     private EventAttributes toStore(EventAttributes sent) {
+        if (request.withdrawn()) {
+            return sent.withdrawn();
+        }
         EventAttributes timed = withTime(sent);
         return timed.jobOptions().name() == null || format.isOpen(Format.BEGUN_JOBS) ? timed : timed.keyedByName();
     }

@@ -47,6 +47,8 @@ public final class EventSendService {
      * @param jobOptions those that the request gives to all events, which a repeat must have too
      * @param last whether the last event waits for all others, which allows a larger body. It needs an idempotency key
      * @param listsEvents whether the receipt has the id and the position of each event. It needs such a key too
+     * @param withdrawn whether the events are stored as jobs that never run. That uses up their idempotency key, so the
+     *     same request without this is only a repeat
      */
     public record SendRequest(
             Identifier stream,
@@ -60,8 +62,10 @@ public final class EventSendService {
             byte @Nullable [] task,
             JobOptions jobOptions,
             boolean last,
-            boolean listsEvents) {
+            boolean listsEvents,
+            boolean withdrawn) {
         public static final String IDS = "ids";
+        public static final String WITHDRAWN = "withdrawn";
 
         /** @throws KeptlogException BAD_REQUEST */
         public SendRequest {
@@ -71,6 +75,12 @@ public final class EventSendService {
                         ErrorCode.BAD_REQUEST,
                         "'" + field + "' needs the header Idempotency-Key, which makes the request one batch.",
                         field);
+            }
+            if (withdrawn && (last || idempotencyKey == null)) {
+                throw new KeptlogException(
+                        ErrorCode.BAD_REQUEST,
+                        "'withdrawn' needs the header Idempotency-Key, and cannot be combined with 'last'.",
+                        WITHDRAWN);
             }
             if (listsEvents && !options.waits()) {
                 throw new KeptlogException(
@@ -96,6 +106,7 @@ public final class EventSendService {
                     null,
                     null,
                     JobOptions.NONE,
+                    false,
                     false,
                     false);
         }
@@ -156,6 +167,9 @@ public final class EventSendService {
     private EventBatches newBatches(
             SendRequest request, Runnable beforeAppend, LongConsumer memory, IntFunction<BatchBuilder> builders) {
         TopicEntry topic = CatalogLookup.topic(catalog.state(), request.stream(), request.topic(), Missing.SPECIFIC);
+        if (request.withdrawn()) {
+            new FormatGate(catalog).require(Format.BEGUN_JOBS, "Withdrawn jobs");
+        }
         DeliveryTime time = request.deliveryTime();
         if (time != null) {
             Instant now = clock.instant();

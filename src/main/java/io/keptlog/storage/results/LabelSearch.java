@@ -6,6 +6,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.LabelPage;
 import io.keptlog.domain.message.TimedIds;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -16,11 +17,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds results by the ids of their jobs. An id that the server has made says about when its message was appended, and
+ * Finds results by the ids of their jobs. An id that has a time says about when its message was appended, and
  * those times grow with the offsets. So a binary search in the tree finds where to begin reading. Used once, by one
- * thread.
+ * thread. Its methods throw a {@link ResultLog.LostNodeException} if the index needs a repair.
  */
-final class LabelSearch {
+public final class LabelSearch {
+    private static final int PAGE_MAX_LABELS = 2_000;
+
     /** A node takes 1 KiB here. */
     private static final int CACHED_NODES_MAX = 64;
 
@@ -43,7 +46,19 @@ final class LabelSearch {
         this.endOffset = Math.min(endOffset, index.endOffset());
     }
 
-    FoundLabels run(ClaimCall.FindLabels call, Deadline enough) {
+    public LabelPage read(ClaimCall.ReadLabels call, Deadline enough) {
+        Map<Long, JobLabel> labels = new HashMap<>();
+        Hit hit = call.sinceMicros() > 0 ? firstSince(call.sinceMicros(), call.fromOffset()) : next(call.fromOffset());
+        for (; hit != null && hit.offset < call.toOffset(); hit = next(hit.offset + 1)) {
+            labels.put(hit.offset, hit.label);
+            if (labels.size() == PAGE_MAX_LABELS || enough.passed()) {
+                return new LabelPage(labels, hit.offset + 1);
+            }
+        }
+        return new LabelPage(labels, call.toOffset());
+    }
+
+    public FoundLabels find(ClaimCall.FindLabels call, Deadline enough) {
         Set<UUID> missing = new HashSet<>(call.ids());
         Map<Long, JobLabel> found = new HashMap<>();
         // The ranges of later ids never begin earlier, so nothing before this result is read again.

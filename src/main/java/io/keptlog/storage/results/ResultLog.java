@@ -7,8 +7,6 @@ import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
-import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.FoundLabels;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.RecordReader;
@@ -71,13 +69,9 @@ public final class ResultLog {
                 : ResultCodec.decode(TimeUnit.MICROSECONDS.toMillis(result.timeMicros), result.payload);
     }
 
-    /**
-     * Looks for the results of these ids among the jobs before {@code endOffset}.
-     *
-     * @throws LostNodeException if the index needs a repair
-     */
-    public FoundLabels findLabels(ResultIndex index, ClaimCall.FindLabels call, long endOffset, Deadline enough) {
-        return new LabelSearch(this, index, log.status().firstOffset(), endOffset).run(call, enough);
+    /** Begins a search among the results of the jobs before {@code endOffset}. */
+    public LabelSearch labels(ResultIndex index, long endOffset) {
+        return new LabelSearch(this, index, log.status().firstOffset(), endOffset);
     }
 
     /**

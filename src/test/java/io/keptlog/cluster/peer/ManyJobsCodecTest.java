@@ -12,6 +12,7 @@ import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobResult;
 import io.keptlog.domain.claims.JobStatus;
 import io.keptlog.domain.claims.JobStatuses;
+import io.keptlog.domain.claims.LabelPage;
 import io.keptlog.domain.claims.NeededResults;
 import java.util.List;
 import java.util.Map;
@@ -39,6 +40,8 @@ class ManyJobsCodecTest {
         assertArrives(new ClaimCall.AwaitEnds(offsets, 500, -9), offsets);
         assertArrives(new ClaimCall.KeepResults(1, 2, true), new NeededResults(2, null));
         assertArrives(new ClaimCall.FindLabels(List.of(label.id()), 0, 50), new FoundLabels(Map.of(3L, label), true));
+        assertArrives(new ClaimCall.ReadLabels(1, 9, 50), new LabelPage(Map.of(3L, label), 4));
+        assertArrives(new ClaimCall.CancelName("resize", "a", false, 7L), new Decided(2, null, null));
         assertArrives(new ClaimCall.CancelJobs(offsets), new Decided(2, 4L, null, offsets));
         assertArrives(
                 new ClaimCall.FindJobs(List.of(new ClaimCall.FindJob(3, null, true)), 1_000),

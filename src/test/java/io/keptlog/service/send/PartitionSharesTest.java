@@ -54,7 +54,8 @@ class PartitionSharesTest {
                 null,
                 JobOptions.NONE,
                 false,
-                true);
+                true,
+                false);
         EventBatches batches = events.begin(request, beforeAppend, bytes -> {});
         batches.body(new byte[1], 1);
         for (int i = 1; i <= EVENTS; i++) {
