@@ -207,6 +207,70 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
     }
 
     @Test
+    void aHandlerOnAVirtualThreadIsDoneIfItsWaitCouldNotBeInterrupted() {
+        store("joins", "sleeps");
+        worker(1).threadFactory(Thread.ofVirtual().factory()).start(event -> {
+            var answer = new CompletableFuture<String>();
+            Thread.startVirtualThread(() -> {
+                direct.admin().cancelJob(stream, TOPIC, GROUP, 0, event.offset());
+                // The reply to the first of these extensions tells the worker.
+                long before = proxy.count(FaultyProxy.EXTENSION);
+                until(() -> event.offset() > 0 || proxy.count(FaultyProxy.EXTENSION) >= before + 2);
+                answer.complete("charged");
+            });
+            event.job().setResult(answer.join());
+            if (event.offset() > 0) {
+                seeAndWait(event);
+            }
+        });
+
+        assertThat(ended(0).resultJson()).isEqualTo("\"charged\"");
+        assertThat(ended(1).ending()).isEqualTo(JobEnding.SKIPPED);
+    }
+
+    /** The first handler to be interrupted waits for the other, which a client that closes them in turn would not reach. */
+    @Test
+    void aClientClosesAllItsWorkersWithinOneShutdownTimeout() {
+        store("a", "b");
+        var interrupted = new CountDownLatch(2);
+        Queue<Boolean> together = new ConcurrentLinkedQueue<>();
+        Worker.Builder settings = worker(2).maxMessages(1).shutdownTimeout(LIMIT);
+        for (int i = 0; i < 2; i++) {
+            settings.start(event -> {
+                try {
+                    seeAndWait(event);
+                } finally {
+                    interrupted.countDown();
+                    together.add(interrupted.await(PATIENCE.toSeconds(), TimeUnit.SECONDS));
+                }
+            });
+        }
+        until(() -> seen.size() == 2);
+        client.close();
+
+        assertThat(together).containsExactly(true, true);
+        assertThat(List.of(job(0), job(1))).extracting(JobReport::state).containsOnly(Job.State.READY);
+    }
+
+    @Test
+    void anUnknownEventGoesBackUnstartedAndIsNoFailure() {
+        Queue<String> outcomes = recordOutcomes();
+        store("new", "known");
+        worker(1).drain(event -> {
+            seen.add(event.text() + " on " + Thread.currentThread().getName());
+            if (event.text().equals("new")) {
+                throw new UnknownEventException("No listener takes it.");
+            }
+        });
+
+        String here = " on " + Thread.currentThread().getName();
+        assertThat(seen).containsExactly("new" + here, "known" + here);
+        assertThat(outcomes).containsExactly("unstarted[0]", "done[1]");
+        assertThat(job(0).reason()).isEqualTo("No listener takes it.");
+        assertThat(failures).isEmpty();
+    }
+
+    @Test
     void aHandlerThatHasOnlyAskedWhetherItIsCancelledHasStopped() {
         store("a");
         worker(1).start(event -> {

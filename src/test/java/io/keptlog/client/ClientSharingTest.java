@@ -217,8 +217,8 @@ class ClientSharingTest extends ClientFixture {
             together.await(PATIENCE.toSeconds(), TimeUnit.SECONDS);
             handled.add(event.text());
         });
-        until(() -> idle.get() >= 12);
-        assertThat(proxy.count("/work")).isBetween(1L, 4L);
+        until(() -> idle.get() >= 3);
+        assertThat(proxy.count("/work")).isOne();
         assertThat(proxy.count(IDLE_WAIT)).isOne();
 
         store("a", "b", "c", "d");

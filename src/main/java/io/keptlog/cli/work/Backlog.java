@@ -20,7 +20,6 @@ final class Backlog {
 
     private final ServerClient client;
     private final String groupPath;
-    private final int threads;
     private final Outage outage = new Outage(System::nanoTime);
     private long lookedAt;
     /** The lag with which the group first seemed to be blocked, and the count of empty claims at that time. */
@@ -28,12 +27,11 @@ final class Backlog {
 
     private long blockedAt;
 
-    Backlog(ServerClient client, String groupPath, int threads) {
+    Backlog(ServerClient client, String groupPath) {
         // The command has ended at its start if it may not read the group.
         outage.succeeded();
         this.client = client;
         this.groupPath = groupPath;
-        this.threads = threads;
     }
 
     /**
@@ -90,8 +88,8 @@ final class Backlog {
             blockedAt = emptyClaims;
         } else if (lag == blocked) {
             throw new Impossible("The group has only " + Output.count(blocked, "dead letter") + " left." + SEE_MORE);
-        } else if (emptyClaims - blockedAt > threads) {
-            // Some thread has begun a claim since then and got nothing, so the group was not just between two claims.
+        } else if (emptyClaims - blockedAt > 1) {
+            // The worker has waited for a whole second since then and got nothing, so the group was not just between two claims.
             throw stuck(lag, "it is blocked by " + Output.count(blocked, "dead letter"));
         }
         return false;

@@ -215,7 +215,7 @@ public final class WorkCommand extends ServerCommand {
             throws IOException, InterruptedException {
         String groupPath = topic.path() + ServerClient.path("consumer-groups", group);
         lookAtGroup(client, groupPath);
-        var backlog = new Backlog(client, groupPath, parallel);
+        var backlog = new Backlog(client, groupPath);
         var ended = new CountDownLatch(1);
         StopSignal signal = StopSignal.running(() -> endAfterSignal(state, ended));
         try (signal;

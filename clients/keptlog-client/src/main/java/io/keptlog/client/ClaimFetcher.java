@@ -12,6 +12,9 @@ import java.lang.System.Logger.Level;
 import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,20 +66,22 @@ final class ClaimFetcher {
      *
      * @param query further parameters, each starting with an ampersand
      * @param members those of the JSON body, which is left out if there are none
-     * @param isBusy whether the thread has just finished some events
+     * @param waits whether the server may wait for an event
      */
-    Sent post(String route, String query, Map<String, Object> members, boolean isBusy)
+    Sent post(String route, String query, Map<String, Object> members, boolean waits)
             throws IOException, InterruptedException {
         // An idle worker stays with one broker, so that only this one watches the partitions for it. That is their
         // owner, if they all have the same.
-        int partition = onlyPartition == ANY_PARTITION && isBusy ? owners.nextPartition() : onlyPartition;
+        int partition = onlyPartition == ANY_PARTITION && !waits ? owners.nextPartition() : onlyPartition;
         String extras = (partition == onlyPartition ? "" : "&prefer_partition=" + partition) + query;
         int owner = owners.serverOf(partition);
-        Answer shared =
-                requests.shouldShare() ? tryShared(request(route, SharedRequests.WAIT, extras, members), owner) : null;
+        Duration wait = waits ? WAIT : Duration.ZERO;
+        Answer shared = requests.shouldShare()
+                ? tryShared(request(route, waits ? SharedRequests.WAIT : wait, extras, members), owner)
+                : null;
         return shared != null
                 ? new Sent(shared, true)
-                : new Sent(send(request(route, WAIT, extras, members), owner), false);
+                : new Sent(send(request(route, wait, extras, members), owner), false);
     }
 
     private Request request(String route, Duration wait, String extras, Map<String, Object> members) {
@@ -101,21 +106,25 @@ final class ClaimFetcher {
         }
     }
 
-    /** Whether the worker keeps up, and its last call was for a shared request. */
-    boolean isSharing() {
-        return requests.isSharing();
-    }
-
-    /** False for a while after {@link #awaitWork} has failed. */
-    boolean canAwaitWork() {
-        return System.nanoTime() - noIdleWaitUntilNanos >= 0;
-    }
-
     /**
      * Waits until a claim is worth trying. It claims nothing, so an interrupt may end it at any time. After a failure it
      * returns too, and the next claim reports what is wrong.
      */
-    void awaitWork() throws InterruptedException {
+    void awaitWork(Runnable everySecond) throws InterruptedException {
+        var answered = new CountDownLatch(1);
+        var request = new FutureTask<Void>(() -> requestWait(answered), null);
+        try {
+            if (System.nanoTime() - noIdleWaitUntilNanos >= 0 && context.tryInBackground(request)) {
+                while (!answered.await(1, TimeUnit.SECONDS)) {
+                    everySecond.run();
+                }
+            }
+        } finally {
+            request.cancel(true);
+        }
+    }
+
+    private void requestWait(CountDownLatch answered) {
         try {
             long startNanos;
             do {
@@ -128,6 +137,10 @@ final class ClaimFetcher {
         } catch (IOException e) {
             ClientContext.LOG.log(Level.DEBUG, "Waiting for work has failed, so the worker claims every second.", e);
             noIdleWaitUntilNanos = System.nanoTime() + AFTER_FAILED_WAIT.toNanos();
+        } catch (InterruptedException cancelled) {
+            Thread.currentThread().interrupt();
+        } finally {
+            answered.countDown();
         }
     }
 

@@ -6,7 +6,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.keptlog.client.internal.JsonText;
 import io.keptlog.client.internal.LogText;
 import java.lang.System.Logger.Level;
-import java.util.function.BooleanSupplier;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -17,10 +18,22 @@ final class ClaimedJob implements RunningJob {
     private static final int RESULT_MAX_BYTES = 64 << 10;
     private static final int PROGRESS_MAX_BYTES = 1 << 10;
 
-    final boolean isLastDelivery;
-    private final BooleanSupplier isStopping;
+    final Claim claim;
+    final Event event;
+    final Tries tries;
+    /** The risk with which the dispatcher has let the job run, or null. Its lock guards this field. */
+    @Nullable
+    CrashRisk admittedAs;
 
-    private volatile Stage stage = Stage.UNSTARTED;
+    private final AtomicBoolean isStopping;
+
+    // The monitor of the job's run guards these, until the dispatcher has taken the outcome.
+    private Stage stage = Stage.UNSTARTED;
+    private @Nullable Outcome outcome;
+
+    /** Set when the task's hook begins. */
+    private volatile @Nullable Outcome rejection;
+
     private volatile @Nullable String resultError;
     private volatile @Nullable Json result;
     private volatile @Nullable Json progress;
@@ -30,7 +43,7 @@ final class ClaimedJob implements RunningJob {
     private volatile boolean hasWarned;
 
     /** How far the job has got in this delivery, which decides how it is given back. */
-    enum Stage {
+    private enum Stage {
         UNSTARTED,
         STARTED,
         /** A shutdown has stopped its handler. */
@@ -45,9 +58,27 @@ final class ClaimedJob implements RunningJob {
         }
     }
 
-    ClaimedJob(boolean isLastDelivery, BooleanSupplier isStopping) {
-        this.isLastDelivery = isLastDelivery;
+    ClaimedJob(Claim claim, Event event, Tries tries, AtomicBoolean isStopping) {
+        this.claim = claim;
+        this.event = event;
+        this.tries = tries;
         this.isStopping = isStopping;
+    }
+
+    @Override
+    public Event event() {
+        return event;
+    }
+
+    @Override
+    public boolean isLastDelivery() {
+        return tries.isLast();
+    }
+
+    @Override
+    public @Nullable String reason() {
+        Outcome dead = rejection;
+        return dead == null ? null : dead.reason();
     }
 
     void setBatch(JobBatch ofLastJob) {
@@ -142,7 +173,7 @@ final class ClaimedJob implements RunningJob {
 
     @Override
     public boolean isStopping() {
-        return isStopping.getAsBoolean();
+        return isStopping.get();
     }
 
     void markCancelled() {
@@ -151,32 +182,59 @@ final class ClaimedJob implements RunningJob {
 
     /** Call this before each call of the handler. A batch that has failed is handled again, and must not keep its earlier results. */
     void markStarted() {
+        if (stage != Stage.UNSTARTED) {
+            result = null;
+            resultError = null;
+        }
         stage = Stage.STARTED;
-        result = null;
-        resultError = null;
     }
 
     void markInterrupted() {
-        stage = stage == Stage.STARTED ? Stage.INTERRUPTED : stage;
+        stage = Stage.INTERRUPTED;
     }
 
-    Stage stage() {
-        return stage;
+    void markRejected(Outcome why) {
+        rejection = why;
     }
 
-    /** Whether a shutdown has stopped the job's last try, which then counts, as it does after a crash. */
-    boolean hasLostLastTry() {
-        return isLastDelivery && stage == Stage.INTERRUPTED;
+    @Nullable
+    Outcome rejection() {
+        return rejection;
+    }
+
+    /** Returns the outcome that gives the job back. It counts only if a shutdown has stopped the last try, as a crash would. */
+    Outcome givenBack() {
+        if (stage == Stage.INTERRUPTED && tries.isLast()) {
+            return tries.afterFailure(Outcome.of(Outcome.Kind.RETRY, Outcome.STOPPED_IN_LAST_TRY));
+        }
+        return Outcome.of(stage == Stage.UNSTARTED ? Outcome.Kind.UNSTARTED : Outcome.Kind.RETURN, "");
+    }
+
+    void end(Outcome how) {
+        // A return without a reason would erase the one that the job came with.
+        outcome = how.goesBack() && how.reason().isEmpty() ? how.withReason(tries.lastReason()) : how;
+        if (progress != null) {
+            progress = null;
+        }
+    }
+
+    boolean hasEnded() {
+        return outcome != null;
+    }
+
+    /** Call this and the next two only after the job has ended. */
+    Outcome outcome() {
+        return Objects.requireNonNull(outcome);
     }
 
     @Nullable
     String resultError() {
-        return resultError;
+        return outcome().isDone() ? resultError : null;
     }
 
     @Nullable
     Json result() {
-        return result;
+        return outcome().isDone() ? result : null;
     }
 
     @Nullable

@@ -2,18 +2,14 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.LogText;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes the events of one claim to the handler, and collects their outcomes. Only a call that returns finishes events. It stops at the first event that
- * fails, because later ones may have the same key. For one thread.
+ * Passes all events of one claim to the handler, together or in turn. Only a call that returns finishes events. It stops
+ * at the first event that fails, because later ones may have the same key.
  */
-final class Delivery {
-    private final Lease lease;
+final class Delivery extends Run {
     private final List<Event> events;
     /** The most events in one call. */
     private int step;
@@ -24,35 +20,45 @@ final class Delivery {
 
     private int failed;
     private @Nullable Throwable failure;
+    private boolean wasInterrupted;
 
-    Delivery(Claim claim, Lease lease, boolean inBatches) {
-        this.lease = lease;
-        this.events = claim.events;
+    Delivery(WorkerContext worker, Claim claim) {
+        super(worker, claim.jobs);
+        this.events = claim.jobs.stream().map(job -> job.event).toList();
         this.end = events.size();
-        this.step = inBatches ? end : 1;
+        this.step = worker.inBatches() ? end : 1;
     }
 
-    /** @param limit for one call */
-    void handle(BatchHandler handler, Duration limit, BooleanSupplier mayStart) {
-        while (done < end && mayStart.getAsBoolean()) {
-            List<Event> part = List.copyOf(events.subList(done, Math.min(end, done + step)));
-            Lease.Result result = lease.call(handler, part, limit);
+    @Override
+    int handle() {
+        while (done < end && worker.mayStart()) {
+            List<Event> part = events.subList(done, Math.min(end, done + step));
+            Result result = start(part);
             Throwable thrown = result.failure();
             if (result.isDone()) {
+                part.forEach(event -> end(event.claimedJob(), Outcome.DONE));
                 done += part.size();
             } else if (thrown == null) {
-                return;
-            } else if (result.state() != Lease.State.HELD) {
+                break;
+            } else if (result.state() != State.HELD) {
+                wasInterrupted = true;
                 fail(done, part.size(), thrown);
             } else {
                 recordFailure(part, thrown);
             }
         }
+        if (failure != null && done == end) {
+            Outcome outcome = failed(jobs.get(done), failure);
+            // A batch that was interrupted names no event. When its lease has run out, its events come one to a claim.
+            jobs.subList(done, done + failed)
+                    .forEach(job -> end(job, wasInterrupted && failed > 1 ? Outcome.UNREPORTED : outcome));
+        }
+        return done;
     }
 
-    /** The events that are done. */
-    int done() {
-        return done;
+    @Override
+    void takeBack() {
+        // The program has asked for whole claims, so the events wait for their turn however long that takes.
     }
 
     private void recordFailure(List<Event> part, Throwable thrown) {
@@ -79,25 +85,5 @@ final class Delivery {
         end = index;
         failed = count;
         failure = why;
-    }
-
-    List<Outcome> outcomes() {
-        List<Outcome> outcomes = new ArrayList<>(Outcome.done(events.subList(0, done)));
-        int next = done;
-        if (failure != null && done == end) {
-            // A batch that was interrupted names no event. When its lease has run out, its events come one to a claim.
-            if (failed == 1 || !lease.hasFailed()) {
-                outcomes.addAll(Outcome.failed(events.subList(done, done + failed), failure));
-            }
-            next += failed;
-        }
-        outcomes.addAll(Outcome.returned(events.subList(next, events.size())));
-        return outcomes;
-    }
-
-    void tellOfFailure(WorkerListener listener) {
-        if (failure != null && done == end && !(failure instanceof ReturnException)) {
-            listener.onFailure(events.get(done), failure);
-        }
     }
 }

@@ -39,7 +39,8 @@ final class FailureText {
     private static boolean isChosen(Throwable failure) {
         return failure instanceof RejectException
                 || failure instanceof RetryException
-                || failure instanceof ReturnException;
+                || failure instanceof ReturnException
+                || failure instanceof UnknownEventException;
     }
 
     /** The stack trace, with fewer frames for each cause until all fit. Empty if the reason says it all. */

@@ -5,6 +5,8 @@ import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Request;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -24,21 +26,13 @@ final class GroupRequests {
     final String groupPath;
     final String topic;
     final String group;
-    final OutageNotifier outage;
     private final PartitionOwners owners;
     private volatile boolean clientIsBusy;
     private volatile long keepsUpUntilNanos = System.nanoTime();
 
-    private long nextWarningNanos = System.nanoTime();
+    private final Map<String, Long> warnedNanos = new HashMap<>();
 
-    GroupRequests(
-            ClientContext client,
-            String groupPath,
-            String topic,
-            String group,
-            PartitionOwners owners,
-            OutageNotifier outage) {
-        this.outage = outage;
+    GroupRequests(ClientContext client, String groupPath, String topic, String group, PartitionOwners owners) {
         this.client = client;
         this.groupPath = groupPath;
         this.topic = topic;
@@ -46,7 +40,7 @@ final class GroupRequests {
         this.owners = owners;
     }
 
-    /** Notes a claim that had events. */
+    /** Notes how many events a claim had. */
     synchronized void claimed(int events, int asked, int replyBytes) {
         if (events >= asked || replyBytes > SHARED_REPLY_MAX_BYTES) {
             keepsUpUntilNanos = System.nanoTime();
@@ -58,16 +52,17 @@ final class GroupRequests {
         }
     }
 
-    /** Whether to tell the listener of a result that was not kept. The cause usually affects every job for a while. */
-    synchronized boolean mayWarnOfResult() {
-        boolean isDue = System.nanoTime() - nextWarningNanos >= 0;
+    /** Allows one warning a minute about each of a few fixed subjects. Such a cause usually affects every job for a while. */
+    synchronized boolean mayWarnOf(String subject) {
+        Long lastNanos = warnedNanos.get(subject);
+        boolean isDue = lastNanos == null || System.nanoTime() - lastNanos >= WARNING_PAUSE_NANOS;
         if (isDue) {
-            nextWarningNanos = System.nanoTime() + WARNING_PAUSE_NANOS;
+            warnedNanos.put(subject, System.nanoTime());
         }
         return isDue;
     }
 
-    /** Counts a call for which one of the worker's threads waits, and says whether it should share a request. */
+    /** Counts a call that holds up a slot, and says whether it should share a request. */
     boolean shouldShare() {
         clientIsBusy = client.workerCalls().shouldShare(groupPath);
         return isSharing();

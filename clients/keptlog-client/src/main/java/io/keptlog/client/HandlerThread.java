@@ -7,7 +7,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 /**
  * A worker's thread that can tell whether its handler has missed an interrupt, as one does that is blocked in a socket.
  * The interrupt status alone cannot tell that, because a handler that stops often only reads the status, or sets it again.
- * A worker cannot watch the threads of an application's own factory, so it assumes that their handlers have noticed.
+ * A worker cannot watch the threads of an application's own factory in this way, so {@link HandlerStop} delays their interrupts.
  */
 final class HandlerThread extends Thread {
     /** These classes of the JDK take an interrupt only to go on waiting, and then set the status again. Their caller learns nothing. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.internal.DurationText;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
@@ -22,32 +22,8 @@ import java.util.stream.Stream;
 final class OptionValues {
     private static final String NUMBER = "([0-9]+(?:\\.[0-9]+)?|\\.[0-9]+)";
     private static final Pattern SIZE = Pattern.compile(NUMBER + " ?(?:([kmgtp])(i)?)?b?");
-    private static final Pattern SPAN = Pattern.compile(NUMBER + " ?([a-z]+) ?");
 
-    private static final long MILLI = 1_000;
     private static final long SECOND = 1_000_000;
-    private static final long DAY = 86_400 * SECOND;
-    private static final long YEAR = 31_557_600 * SECOND;
-    /** The microseconds of each unit, by a pattern of its names. */
-    private static final Map<String, Long> UNITS = Map.of(
-            "us|usec|micros|microseconds?",
-            1L,
-            "ms|msec|millis|milliseconds?",
-            MILLI,
-            "s|secs?|seconds?",
-            SECOND,
-            "m|mins?|minutes?",
-            60 * SECOND,
-            "h|hrs?|hours?",
-            3_600 * SECOND,
-            "d|days?",
-            DAY,
-            "w|weeks?",
-            7 * DAY,
-            "months?",
-            YEAR / 12,
-            "y|years?",
-            YEAR);
 
     /** The server reports a topic's missing limit as the largest unsigned 64-bit number. */
     private static final String UNLIMITED = Long.toUnsignedString(-1);
@@ -144,35 +120,8 @@ final class OptionValues {
     /** @param stepMicros the server rounds this option up to a multiple of it */
     private static Optional<String> duration(String text, long stepMicros) {
         return number(text)
-                .or(() -> micros(text))
+                .or(() -> DurationText.micros(text))
                 .map(micros -> whole(micros.divide(BigDecimal.valueOf(stepMicros), 0, RoundingMode.CEILING)));
-    }
-
-    private static Optional<BigDecimal> micros(String written) {
-        String text = written.startsWith("p") ? withoutIsoMarks(written) : written;
-        BigDecimal total = BigDecimal.ZERO;
-        Matcher span = SPAN.matcher(text);
-        for (int from = 0; from < text.length(); from = span.end()) {
-            Optional<Long> unit = span.region(from, text.length()).lookingAt() ? unit(span.group(2)) : Optional.empty();
-            if (unit.isEmpty()) {
-                return Optional.empty();
-            }
-            total = total.add(new BigDecimal(span.group(1)).multiply(BigDecimal.valueOf(unit.get())));
-        }
-        return Optional.of(total);
-    }
-
-    /** Rewrites a period of ISO 8601, in which an M means months before the T and minutes after it. */
-    private static String withoutIsoMarks(String period) {
-        List<String> parts = List.of(period.substring(1).split("t", 2));
-        return parts.get(0).replace("m", "month") + (parts.size() > 1 ? parts.get(1) : "");
-    }
-
-    private static Optional<Long> unit(String name) {
-        return UNITS.entrySet().stream()
-                .filter(unit -> name.matches(unit.getKey()))
-                .map(Map.Entry::getValue)
-                .findAny();
     }
 
     private static Optional<BigDecimal> number(String text) {

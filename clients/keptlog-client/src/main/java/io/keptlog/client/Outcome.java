@@ -5,173 +5,166 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.util.RawValue;
 
 /**
- * Says how the delivery of one event has ended.
+ * Says how the delivery of a job has ended.
  *
- * @param members those of the outcome's JSON, without the claim, the offset and the result
+ * @param reason empty if there is none, like {@code detail}
+ * @param delay replaces the group's back-off
+ * @param minDelay applies if it is longer than the group's back-off
+ * @param onDead whether the task's hook has yet to run, so that the job comes again for it instead of becoming a dead letter
  */
-record Outcome(Event event, Map<String, Object> members) {
+record Outcome(
+        Kind kind, String reason, String detail, @Nullable Duration delay, @Nullable Duration minDelay, boolean onDead) {
     /** The outcomes of one request. The server takes 2 MB, and a proxy such as nginx 1 MiB. */
     static final int REQUEST_MAX_BYTES = 768 << 10;
-    /** An element of a request's list takes up to this many bytes besides its texts. */
-    static final int OVERHEAD_BYTES = 128;
 
     static final String STOPPED_IN_LAST_TRY = "The worker has shut down during the job's last try.";
+    static final Outcome DONE = of(Kind.DONE, "");
+    static final Outcome UNREPORTED = of(Kind.UNREPORTED, "");
 
-    private static final String OUTCOME = "outcome";
-    private static final String RETURN = "return";
-    private static final String UNSTARTED = "unstarted";
-    private static final String REASON = "reason";
-    private static final String DETAIL = "detail";
-    private static final String DELAY = "delay";
-    private static final String MIN_DELAY = "min_delay";
-    private static final Map<String, Object> DONE = Map.of(OUTCOME, "done");
-    private static final Map<String, Object> RETURNED = Map.of(OUTCOME, RETURN);
-    private static final Map<String, Object> NOT_STARTED = Map.of(OUTCOME, UNSTARTED);
-    private static final Map<String, Object> LAST_TRY_LOST = Map.of(OUTCOME, "retry", REASON, STOPPED_IN_LAST_TRY);
-    /** The server refuses a longer delay, and the event would come again when its lease ends. */
-    private static final Duration DELAY_MAX = Duration.ofDays(30);
+    /** An element of a request's list takes up to this many bytes besides its texts. */
+    private static final int OVERHEAD_BYTES = 128;
     /** JSON writes a control character with this many bytes. */
     private static final int BYTES_PER_CHAR_MAX = 6;
+    /** The server refuses a longer delay, and the job would come again when its lease ends. */
+    private static final Duration DELAY_MAX = Duration.ofDays(30);
 
-    static List<Outcome> done(List<Event> events) {
-        return all(events, DONE);
+    enum Kind {
+        DONE,
+        RETRY,
+        REJECT,
+        RETURN,
+        UNSTARTED,
+        /** The server is told nothing, so the job comes again, and alone, when its lease ends. */
+        UNREPORTED
     }
 
-    /** Gives events back. Their delivery counts only if it was the last one, and a shutdown has stopped its handler. */
-    static List<Outcome> returned(List<Event> events) {
-        return events.stream()
-                .map(event -> new Outcome(event, givenBack(event.claimedJob())))
-                .toList();
+    static Outcome of(Kind kind, String reason) {
+        return new Outcome(kind, reason, "", null, null, false);
     }
 
-    private static Map<String, Object> givenBack(ClaimedJob job) {
-        if (job.stage() == ClaimedJob.Stage.UNSTARTED) {
-            return NOT_STARTED;
-        }
-        return job.hasLostLastTry() ? LAST_TRY_LOST : RETURNED;
+    /** Gives back a job whose handler has not started, for this long. */
+    static Outcome putOff(String reason, Duration delay) {
+        return of(Kind.UNSTARTED, reason).withDelay(delay);
     }
 
-    /** Gives events back without counting their delivery, because they must run alone. */
-    static List<Outcome> leftToIdleWorker(List<Event> events, Duration delay) {
-        String reason = "waits for an idle worker after an expired lease";
-        return all(events, Map.of(OUTCOME, UNSTARTED, DELAY, text(delay), REASON, reason));
+    /** Returns the outcome that a handler's exception asks for. */
+    static Outcome failed(Event event, Throwable failure) {
+        String reason = FailureText.reason(failure);
+        var retry = new Outcome(Kind.RETRY, reason, FailureText.detail(failure), null, null, false);
+        return switch (failure) {
+            case RejectException rejected -> retry.as(Kind.REJECT);
+            case RetryException chosen when chosen.keepsBackoff() -> retry.withMinDelay(chosen.delay());
+            case RetryException chosen -> retry.withDelay(chosen.delay());
+            case ReturnException back when back.leastDelay() == null -> of(Kind.RETURN, "");
+            case ReturnException back -> retry.as(Kind.RETURN).withMinDelay(back.leastDelay());
+            case UnknownEventException unknown -> UnknownEventException.isOverdue(event)
+                    ? retry.withMinDelay(UnknownEventException.DELAY)
+                    : putOff(reason, UnknownEventException.DELAY);
+            default -> retry;
+        };
     }
 
-    /** Releases the events as the handler's exception asks. */
-    static List<Outcome> failed(List<Event> events, Throwable failure) {
-        Map<String, Object> members = new HashMap<>();
-        members.put(OUTCOME, failure instanceof RejectException ? "reject" : "retry");
-        members.put(REASON, FailureText.reason(failure));
-        String detail = FailureText.detail(failure);
-        if (!detail.isEmpty()) {
-            members.put(DETAIL, detail);
-        }
-        if (failure instanceof RetryException retry) {
-            members.put(retry.keepsBackoff() ? MIN_DELAY : DELAY, text(retry.delay()));
-        } else if (failure instanceof ReturnException returned) {
-            Duration delay = returned.leastDelay();
-            if (delay == null) {
-                return returned(events);
-            }
-            members.put(OUTCOME, RETURN);
-            members.put(MIN_DELAY, text(delay));
-        }
-        return all(events, members);
+    /** Keeps only the texts. */
+    Outcome as(Kind other) {
+        return new Outcome(other, reason, detail, null, null, false);
     }
 
-    private static List<Outcome> all(List<Event> events, Map<String, Object> members) {
-        return events.stream().map(event -> new Outcome(event, members)).toList();
-    }
-
-    private static String text(Duration delay) {
-        return Math.min(delay.toMillis(), DELAY_MAX.toMillis()) + "ms";
-    }
-
-    boolean isDone() {
-        return members.equals(DONE);
-    }
-
-    ClaimedJob.@Nullable Json result() {
-        return isDone() ? event.claimedJob().result() : null;
-    }
-
-    @Nullable
-    String resultError() {
-        return isDone() ? event.claimedJob().resultError() : null;
-    }
-
-    private boolean saysNothingOfResult() {
-        return result() == null && resultError() == null;
-    }
-
-    boolean hasDetail() {
-        return members.containsKey(DETAIL);
+    Outcome withReason(String other) {
+        return new Outcome(kind, other, detail, delay, minDelay, onDead);
     }
 
     Outcome withoutDetail() {
-        Map<String, Object> rest = new HashMap<>(members);
-        rest.remove(DETAIL);
-        return new Outcome(event, rest);
+        return new Outcome(kind, reason, "", delay, minDelay, onDead);
     }
 
-    /** Returns at least the number of bytes that {@link #toJson} gives for these outcomes. */
-    static long bytes(List<Outcome> outcomes) {
-        long bytes = 0;
-        Outcome before = null;
-        for (Outcome one : outcomes) {
-            ClaimedJob.Json result = one.result();
-            String error = one.resultError();
-            bytes += OVERHEAD_BYTES + (result == null ? 0 : result.bytes());
-            bytes += error == null ? 0 : (long) BYTES_PER_CHAR_MAX * error.length();
-            if (!one.joins(before)) {
-                bytes += one.members.values().stream()
-                        .mapToLong(text ->
-                                (long) BYTES_PER_CHAR_MAX * text.toString().length())
-                        .sum();
-            }
-            before = one;
-        }
-        return bytes;
+    Outcome withDelay(Duration other) {
+        return new Outcome(kind, reason, detail, other, null, onDead);
     }
 
-    private boolean joins(@Nullable Outcome before) {
-        return before != null
-                && members.equals(before.members)
-                && saysNothingOfResult()
-                && before.saysNothingOfResult();
+    Outcome withMinDelay(@Nullable Duration other) {
+        return new Outcome(kind, reason, detail, null, other, onDead);
     }
 
-    /** Returns the elements of a request's list. Consecutive outcomes that are alike share one. */
-    static List<Map<String, Object>> toJson(String claimId, List<Outcome> outcomes) {
+    Outcome withOnDead() {
+        return new Outcome(kind, reason, detail, delay, minDelay, true);
+    }
+
+    boolean isDone() {
+        return kind == Kind.DONE;
+    }
+
+    /** Whether the server does not count the delivery. */
+    boolean goesBack() {
+        return kind == Kind.RETURN || kind == Kind.UNSTARTED;
+    }
+
+    /** Returns at least the number of bytes that this job adds to {@link #toJson}. */
+    static long bytes(ClaimedJob job) {
+        ClaimedJob.Json result = job.result();
+        String error = job.resultError();
+        Outcome outcome = job.outcome();
+        long chars = (long) outcome.reason.length() + outcome.detail.length() + (error == null ? 0 : error.length());
+        return OVERHEAD_BYTES + BYTES_PER_CHAR_MAX * chars + (result == null ? 0 : result.bytes());
+    }
+
+    /** Returns the elements of a request's list. Consecutive jobs of one claim whose outcomes are alike share one. */
+    static List<Map<String, Object>> toJson(List<ClaimedJob> jobs) {
         List<Map<String, Object>> elements = new ArrayList<>();
-        List<Long> offsets = new ArrayList<>();
-        Outcome before = null;
-        for (Outcome one : outcomes) {
-            if (!one.joins(before)) {
-                Map<String, Object> element = new HashMap<>(one.members);
-                element.put("claim_id", claimId);
-                offsets = new ArrayList<>();
-                ClaimedJob.Json result = one.result();
-                String error = one.resultError();
-                if (result != null) {
-                    element.put("offset", one.event.offset());
-                    element.put("result", new RawValue(result.text()));
-                } else if (error != null) {
-                    element.put("offset", one.event.offset());
-                    element.put("result_error", error);
-                } else {
-                    element.put("offsets", offsets);
+        for (int from = 0, to; from < jobs.size(); from = to) {
+            ClaimedJob first = jobs.get(from);
+            Map<String, Object> element = first.outcome().members(first.claim.id);
+            ClaimedJob.Json result = first.result();
+            String error = first.resultError();
+            to = from + 1;
+            if (result != null) {
+                element.putAll(Map.of("offset", first.event.offset(), "result", new RawValue(result.text())));
+            } else if (error != null) {
+                element.putAll(Map.of("offset", first.event.offset(), "result_error", error));
+            } else {
+                while (to < jobs.size() && joins(jobs.get(to), first)) {
+                    to++;
                 }
+                element.put(
+                        "offsets",
+                        jobs.subList(from, to).stream()
+                                .mapToLong(job -> job.event.offset())
+                                .toArray());
+            }
+            if (first.outcome().kind != Kind.UNREPORTED) {
                 elements.add(element);
             }
-            offsets.add(one.event.offset());
-            before = one;
         }
         return elements;
+    }
+
+    private static boolean joins(ClaimedJob job, ClaimedJob first) {
+        Outcome outcome = job.outcome();
+        return job.claim.equals(first.claim)
+                && (outcome.isDone() ? first.outcome().isDone() : outcome.equals(first.outcome()))
+                && job.result() == null
+                && job.resultError() == null;
+    }
+
+    private Map<String, Object> members(String claimId) {
+        Map<String, Object> members = new HashMap<>();
+        members.put("claim_id", claimId);
+        members.put("outcome", kind.name().toLowerCase(Locale.ROOT));
+        members.put("reason", reason);
+        members.put("detail", detail);
+        members.put("delay", text(delay));
+        members.put("min_delay", text(minDelay));
+        members.put("on_dead", onDead ? true : "");
+        members.values().removeIf(""::equals);
+        return members;
+    }
+
+    private static String text(@Nullable Duration delay) {
+        return delay == null ? "" : (delay.compareTo(DELAY_MAX) < 0 ? delay : DELAY_MAX).toMillis() + "ms";
     }
 }

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import io.keptlog.client.tasks.Batch;
+import java.lang.reflect.Type;
+import java.time.OffsetDateTime;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,6 +12,51 @@ import org.jspecify.annotations.Nullable;
  * progress, and sees whether the job is cancelled. No method makes a request. Thread-safe.
  */
 public interface RunningJob {
+    /** The job's message. */
+    default Event event() {
+        throw new UnsupportedOperationException(getClass().getName() + " has no event.");
+    }
+
+    /** The id that the sender's handle, the console and the commands show. */
+    default UUID id() {
+        return event().messageId();
+    }
+
+    /** The name of the job's task, or null if its sender has set none. */
+    default @Nullable String task() {
+        return event().task();
+    }
+
+    default @Nullable String key() {
+        return event().key();
+    }
+
+    /** The last header with exactly this name. */
+    default @Nullable String header(String name) {
+        return event().header(name);
+    }
+
+    /** The number of this try, which is 1 for the first. */
+    default int deliveryCount() {
+        return event().deliveryCount();
+    }
+
+    /** Whether a failure of this try makes the job a dead letter. */
+    default boolean isLastDelivery() {
+        return false;
+    }
+
+    /** The time for which a schedule has made this job, with the offset of the schedule's zone. Null for other jobs. */
+    default @Nullable OffsetDateTime scheduledFor() {
+        String time = header("keptlog-scheduled-for");
+        return time == null ? null : OffsetDateTime.parse(time);
+    }
+
+    /** In a task's {@code onDead}, why the job has failed for good. In a handler, it is null. */
+    default @Nullable String reason() {
+        return null;
+    }
+
     /**
      * Sets the job's result, which is stored with its acknowledgement if the handler returns. Everybody who may poll the
      * topic can read it with {@link JobReport#resultJson}.
@@ -53,5 +102,20 @@ public interface RunningJob {
     /** The other jobs of its batch if this is a {@linkplain Producer#sendWithLast last job}, and otherwise null. */
     default @Nullable JobBatch batch() {
         return null;
+    }
+
+    /**
+     * Returns the other jobs of a task's batch, with the type of their results.
+     *
+     * @throws RejectException if this is not the last job of a batch
+     * @throws UnsupportedOperationException if this is not the job of a {@link io.keptlog.client.tasks.TaskWorker}
+     */
+    default <R> Batch<R> batch(Class<R> resultType) {
+        return batch((Type) resultType);
+    }
+
+    /** Works like {@link #batch(Class)} for a generic type. */
+    default <R> Batch<R> batch(Type resultType) {
+        throw new UnsupportedOperationException("Only the job of a task has a typed batch. Use batch().");
     }
 }

@@ -1,35 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
-import io.keptlog.client.internal.Backoff;
 import io.keptlog.client.internal.Request;
-import io.keptlog.client.internal.ServerRefused;
-import java.io.IOException;
-import java.lang.System.Logger.Level;
+import io.keptlog.client.internal.TaskRules;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles the events of a topic together with the other workers of its group, in any number of processes. Each of its threads claims events,
- * calls the handler, and reports how they have ended; leases are extended meanwhile. The threads share their requests. The group's {@code order} decides what may run in
+ * Handles the events of a topic together with the other workers of its group, in any number of processes. It claims an event for each free
+ * thread, extends the leases while the handler runs, and reports how the events have ended. The group's {@code order} decides what may run in
  * parallel: by default, everything but the events of one key. A group that does not exist at the start is created.
  * <p>While events take only a few milliseconds, the worker claims several at once and its threads share them. It gives back those that it has not
  * started after 100 ms, and a crash does not count as their delivery. {@link Builder#maxMessages} turns this off.
@@ -39,315 +33,122 @@ import org.jspecify.annotations.Nullable;
  * Its threads keep the JVM alive until it is closed. Thread-safe.
  */
 public final class Worker implements AutoCloseable {
-    /** For the calls that give events back after the shutdown timeout. */
-    private static final Duration GRACE = Duration.ofSeconds(5);
-
     private static final int BATCH_EVENTS = 100;
-    /** Instead of the length of a pause: until there is work. */
-    private static final long IDLE = -1;
 
     private final ClientContext context;
-    private final String groupPath;
-    private final ClaimFetcher claims;
-    private final WorkCalls calls;
-    /** Null unless each thread claims several events at once. */
-    private final @Nullable BatchClaims batches;
+    private final WorkerContext shared;
+    private final Dispatcher dispatcher;
+    private final NamedThreads handlerThreads;
+    /** No daemons, because the dispatcher's thread keeps the JVM alive, which virtual threads do not. */
+    private final NamedThreads ownThreads;
+    /** The runs that wait for a thread. The dispatcher claims only a limited number. */
+    private final BlockingQueue<Runnable> ready = new LinkedBlockingQueue<>();
 
-    private final IdleThreads idle;
-    private final BatchHandler handler;
-    private final boolean inBatches;
-    private final boolean prefetches;
-    private final WorkerListener listener;
-    private final Duration handlerTimeout;
-    private final Duration shutdownTimeout;
-    private final NamedThreads threads;
-    private final ExecutorService pool;
-    private final ScheduledThreadPoolExecutor timer;
-    private final ThreadPoolExecutor extensions;
-    private final WorkerGate gate = new WorkerGate();
-    private final PrefetchSizer prefetchSizer = new PrefetchSizer();
-    private final WorkSharing sharing;
-    private final AtomicInteger running;
-    private final ClientContext.Resource resource = new ClientContext.Resource(true, this::stop, this::close);
-    private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
-    private final CountDownLatch stopping = new CountDownLatch(1);
+    private final ThreadPoolExecutor handlers;
+    private final ExecutorService requests;
+    private final ClientContext.Resource resource = new ClientContext.Resource(true, this::beginClose, this::close);
+    private final CountDownLatch ended = new CountDownLatch(1);
     private final CompletableFuture<Void> termination = new CompletableFuture<>();
-    private final OutageNotifier outage;
-    private final AtomicReference<@Nullable Throwable> fatal = new AtomicReference<>();
 
-    private Worker(Builder settings, BatchHandler handler, boolean inBatches) {
-        this.handler = starting(handler, settings.afterFailures);
-        this.inBatches = inBatches;
+    private Worker(Builder settings, BatchHandler handler, boolean inBatches, boolean drains) {
         context = settings.context;
-        groupPath = settings.groupPath;
-        listener = settings.listener;
-        outage = new OutageNotifier(listener, this::stopForBug, settings.nanoClock, context.servers());
-        handlerTimeout = settings.handlerTimeout;
-        shutdownTimeout = settings.shutdownTimeout;
-        int maxMessages = Objects.requireNonNullElse(settings.maxMessages, inBatches ? BATCH_EVENTS : 1);
-        prefetches = settings.maxMessages == null && !inBatches;
-        Request createGroup = Request.json(
-                "POST",
-                settings.topicPath + "/consumer-groups",
-                Map.of(
-                        "name",
-                        settings.group,
-                        "options",
-                        settings.groupOptions,
-                        "protects_jobs",
-                        true,
-                        "implicit",
-                        true),
-                context.requestTimeout());
         var owners = new PartitionOwners(context, settings.topicPath);
         owners.askEarly();
-        var requests = new GroupRequests(context, groupPath, settings.topic, settings.group, owners, outage);
-        claims = new ClaimFetcher(
-                requests, settings.lease, settings.partition, owners, settings.createsGroup ? createGroup : null);
-        calls = new WorkCalls(requests, claims, listener, gate::admits, () -> stopping.getCount() == 0);
-        batches = maxMessages == 1 ? null : new BatchClaims(claims, calls, maxMessages);
-        sharing = new WorkSharing(claims::isSharing);
-        idle = new IdleThreads(context, claims, gate::mayStart, listener::onIdle);
-        threads = settings.threadFactory == null
+        var group = new GroupRequests(context, settings.groupPath, settings.topic, settings.group, owners);
+        TaskRules ofQueue = TaskRules.ofQueue(settings.handlerTimeout);
+        shared = new WorkerContext(
+                handler,
+                inBatches,
+                drains ? 1 : settings.concurrency,
+                Objects.requireNonNullElse(settings.maxMessages, inBatches ? BATCH_EVENTS : 1),
+                settings.maxMessages == null && !inBatches && !drains,
+                settings.taskRules != null,
+                drains,
+                Objects.requireNonNullElse(settings.taskRules, event -> ofQueue),
+                settings.afterFailures,
+                settings.shutdownTimeout,
+                group,
+                new Notifier(settings.listener, this::stop, settings.nanoClock, context.servers()),
+                new Alarm(),
+                new AtomicBoolean(),
+                new AtomicBoolean(settings.paused));
+        handlerThreads = settings.threadFactory == null
                 ? NamedThreads.forHandlers("keptlog-worker-" + settings.group)
                 : new NamedThreads(settings.threadFactory);
-        pool = Executors.newFixedThreadPool(settings.concurrency, threads);
-        running = new AtomicInteger(settings.concurrency);
-        // No daemon: it keeps the JVM alive, which virtual threads do not.
-        timer = new ScheduledThreadPoolExecutor(
-                1, new NamedThreads("keptlog-timer-" + settings.group, false), new ThreadPoolExecutor.DiscardPolicy());
-        // A lease has at most one extension in flight. Busy handlers could keep virtual threads from running.
-        extensions = new ThreadPoolExecutor(
-                0,
-                Integer.MAX_VALUE,
-                1,
-                TimeUnit.MINUTES,
-                new SynchronousQueue<>(),
-                new NamedThreads("keptlog-lease-" + settings.group, true),
-                new ThreadPoolExecutor.DiscardPolicy());
-        timer.setRemoveOnCancelPolicy(true);
+        handlers = new ThreadPoolExecutor(
+                settings.concurrency, settings.concurrency, 0, TimeUnit.SECONDS, ready, handlerThreads);
+        // Busy handlers could keep virtual threads from running, so requests have platform threads.
+        ownThreads = new NamedThreads("keptlog-dispatcher-" + settings.group, false);
+        requests = Executors.newCachedThreadPool(task -> {
+            Thread thread = ownThreads.newThread(task);
+            thread.setDaemon(true);
+            return thread;
+        });
+        var fetcher = new ClaimFetcher(group, settings.lease, settings.partition, owners, settings.groupCreation());
+        dispatcher = new Dispatcher(shared, fetcher, ready::add, requests);
     }
 
-    /** Returns a handler that rejects a last job whose batch has failed, and otherwise starts the jobs. */
-    private static BatchHandler starting(BatchHandler handler, Predicate<Event> afterFailures) {
-        return events -> {
-            for (Event event : events) {
-                JobBatch batch = event.job().batch();
-                if (batch != null && batch.failed() > 0 && !afterFailures.test(event)) {
-                    String reason = batch.failed() + " of the " + batch.total() + " jobs of its batch "
-                            + (batch.failed() == 1 ? "has" : "have") + " failed.";
-                    throw new BatchFailedException(event, new RejectException(reason));
-                }
-            }
-            events.forEach(event -> event.claimedJob().markStarted());
-            handler.handle(events);
-        };
-    }
-
-    private void run() {
+    private Worker start() {
+        context.opened(resource);
         try {
-            var backoff = new Backoff();
-            while (awaitGate()) {
-                long pauseMillis;
-                try {
-                    pauseMillis = claimAndHandle(backoff);
-                } finally {
-                    gate.end();
-                }
-                if (pauseMillis == IDLE) {
-                    idle.rest();
-                } else {
-                    var unused = stopping.await(pauseMillis, TimeUnit.MILLISECONDS);
-                }
+            if (!shared.drains()) {
+                handlers.prestartAllCoreThreads();
             }
-        } catch (InterruptedException shutDown) {
-            Thread.currentThread().interrupt();
-        } catch (RuntimeException | Error e) {
-            stopForBug(e);
-        } finally {
-            gate.endExclusive();
-            if (running.decrementAndGet() == 0) {
-                terminate();
-            }
+            ownThreads.newThread(this::dispatch).start();
+        } catch (RuntimeException | Error noThread) {
+            terminate();
+            throw noThread;
         }
+        return this;
     }
 
-    /** Works like {@link WorkerGate#begin}. If the gate is closed, no next claim gives back the events of lost replies. */
-    private boolean awaitGate() throws InterruptedException {
-        if (!gate.mayStart()) {
-            calls.giveBackUnanswered();
-        }
-        return gate.begin();
-    }
-
-    /** A claim whose events have been handled, and whose lease runs until their outcomes are reported. */
-    private record Done(Claim claim, Lease lease, List<Outcome> outcomes) implements AutoCloseable {
-        @Override
-        public void close() {
-            lease.close();
-        }
-    }
-
-    /** Claims and handles events for as long as each request can report the previous claim. Returns the milliseconds to pause afterwards. */
-    private long claimAndHandle(Backoff backoff) throws InterruptedException {
-        try {
-            SharedClaim joined = sharing.join();
-            Done done = joined == null ? null : work(joined);
-            for (boolean mustClaim = joined == null; mustClaim || done != null; mustClaim = false) {
-                long startNanos = System.nanoTime();
-                Claim claim = claimAfter(done);
-                if (claim == null) {
-                    return 0;
-                }
-                outage.succeeded();
-                backoff.reset();
-                claim.gaps.forEach(listener::onGap);
-                if (claim.events.isEmpty()) {
-                    prefetchSizer.reset();
-                    gate.endExclusive();
-                    listener.onIdle();
-                    // A server that shuts down answers at once.
-                    return System.nanoTime() - startNanos < ClaimFetcher.WAIT.toNanos() / 2
-                            ? backoff.nextMillis(null)
-                            : IDLE;
-                }
-                idle.claimed(claim.events.size());
-                done = handle(claim);
-            }
-            return 0;
-        } catch (IOException e) {
-            prefetchSizer.reset();
-            gate.endExclusive();
-            if (outage.isFinal(e)) {
-                stopFor(KeptlogException.of(e));
-            } else {
-                outage.failed(e);
-            }
-            // The next claim goes to another server, for which this one's Retry-After does not count.
-            boolean movesOn = context.servers() > 1 && e instanceof ServerRefused refused && refused.isShuttingDown();
-            return backoff.nextMillis(movesOn ? null : e);
-        } finally {
-            sharing.claimed(false, null);
-        }
-    }
-
-    /**
-     * Reports the outcomes and claims again, unless the gate is closed or enough events are prefetched. Returns null if
-     * nothing was claimed, but the thread should try again at once.
-     */
-    private @Nullable Claim claimAfter(@Nullable Done done) throws IOException, InterruptedException {
-        try (done) {
-            int jobs = prefetches ? prefetchSizer.events() : 1;
-            if (done == null) {
-                return !gate.mayStart() ? null : batches != null ? batches.next() : calls.next(jobs);
-            }
-            if (gate.mayStart() && sharing.claimAgain()) {
-                return batches != null
-                        ? batches.next(done.claim, done.outcomes)
-                        : calls.report(done.claim, done.outcomes, jobs);
-            }
-            done.claim.report(done.outcomes);
-            return null;
-        }
-    }
-
-    /** Returns null if this thread has nothing left to report. */
-    private @Nullable Done handle(Claim claim) throws InterruptedException {
-        var lease = new Lease(claim, timer, extensions, outage, inBatches, shutdownTimeout, gate::abandon);
-        lease.start(leases);
-        if (prefetches && claim.events.size() > 1) {
-            var shared = new SharedClaim(claim, lease, prefetchSizer, listener);
-            shared.limitBy(timer.schedule(
-                    () -> extensions.execute(() -> timeUp(shared)),
-                    SharedClaim.HOLD_MAX.toNanos(),
-                    TimeUnit.NANOSECONDS));
-            sharing.claimed(true, shared);
-            return work(shared);
-        }
-        sharing.claimed(true, null);
-        Done done = null;
-        try {
-            done = new Done(claim, lease, deliver(claim, lease));
-            return done;
-        } finally {
-            if (done == null) {
-                lease.close();
-            }
-        }
-    }
-
-    /** Returns the outcomes, which the caller must report. */
-    private List<Outcome> deliver(Claim claim, Lease lease) throws InterruptedException {
-        var delivery = new Delivery(claim, lease, inBatches);
-        long startNanos = System.nanoTime();
-        WorkerGate.Admission admission = gate.beginHandling(claim.risk, claim.events.get(0));
-        if (admission.busyFor() != null) {
-            return Outcome.leftToIdleWorker(claim.events, admission.busyFor());
-        }
-        if (admission.isAllowed()) {
+    private void dispatch() {
+        shared.notifier().guard(() -> {
             try {
-                delivery.handle(handler, handlerTimeout, gate::mayStart);
-            } finally {
-                gate.endHandling();
+                dispatcher.run();
+            } catch (InterruptedException e) {
+                throw KeptlogException.interrupted(e);
             }
-        }
-        prefetchSizer.handled(delivery.done(), delivery.done() == claim.events.size(), System.nanoTime() - startNanos);
-        try {
-            delivery.tellOfFailure(listener);
-        } catch (RuntimeException | Error e) {
-            // The worker stops, but this thread must still report its outcomes.
-            stopForBug(e);
-        }
-        return delivery.outcomes();
-    }
-
-    private @Nullable Done work(SharedClaim shared) throws InterruptedException {
-        boolean allowed =
-                gate.beginHandling(CrashRisk.NONE, shared.claim.events.get(0)).isAllowed();
-        try {
-            boolean last = shared.work(handler, handlerTimeout, () -> allowed && gate.mayStart(), gate::endHandling);
-            return last ? new Done(shared.claim, shared.lease, Outcome.done(shared.claim.events)) : null;
-        } finally {
-            gate.endHandling();
-        }
-    }
-
-    private void timeUp(SharedClaim shared) {
-        try {
-            shared.timeUp();
-        } catch (InterruptedException shutDown) {
-            Thread.currentThread().interrupt();
-        } catch (RuntimeException | Error e) {
-            stopForBug(e);
-        }
-    }
-
-    private void stopForBug(Throwable bug) {
-        stopFor(new KeptlogException("client_error", 0, bug.toString(), bug));
-    }
-
-    private void stopFor(KeptlogException why) {
-        stop();
-        if (fatal.compareAndSet(null, why)) {
-            listener.onFatal(why);
-        }
+        });
+        terminate();
     }
 
     private void terminate() {
-        timer.shutdownNow();
-        extensions.shutdownNow();
+        shared.isStopping().set(true);
+        handlers.shutdownNow();
+        requests.shutdownNow();
         context.closed(resource);
-        Throwable failure = fatal.get();
-        if (failure == null) {
-            termination.complete(null);
-        } else {
-            termination.completeExceptionally(failure);
+        KeptlogException failure = shared.notifier().failure();
+        try {
+            var unused = failure == null ? termination.complete(null) : termination.completeExceptionally(failure);
+        } finally {
+            ended.countDown();
+            // This wakes the thread of a drain.
+            ready.add(() -> {});
+        }
+    }
+
+    /** Runs the handler on this thread until the worker has ended. */
+    private void drain() {
+        try {
+            while (!termination.isDone()) {
+                // The worker's requests have deadlines, and the first failure ends a drain.
+                ready.take().run();
+            }
+        } catch (InterruptedException e) {
+            stop();
+            dispatcher.closeWithin(Duration.ZERO);
+            throw KeptlogException.interrupted(e);
+        }
+        KeptlogException failure = shared.notifier().failure();
+        if (failure != null) {
+            throw failure;
         }
     }
 
     /** False once the worker was stopped, or has stopped because the server refuses it. */
     public boolean isRunning() {
-        return stopping.getCount() > 0;
+        return !shared.isStopping().get();
     }
 
     /** Completes when the worker has ended; with a {@link KeptlogException} if the server has refused it for good. */
@@ -357,9 +158,7 @@ public final class Worker implements AutoCloseable {
 
     /** Starts no more handlers, and returns at once. Running handlers finish; events that were claimed but not started are given back. */
     public void stop() {
-        stopping.countDown();
-        gate.stop();
-        idle.wakeAll();
+        change(shared.isStopping(), true);
     }
 
     /**
@@ -367,18 +166,22 @@ public final class Worker implements AutoCloseable {
      * given back. The other workers of the group go on.
      */
     public void pause() {
-        gate.setPaused(true);
-        idle.wakeAll();
+        change(shared.isPaused(), true);
     }
 
     /** Ends a {@link #pause}. It does not resume a group that is paused on the server; see {@link GroupInfo#isPaused}. */
     public void resume() {
-        gate.setPaused(false);
+        change(shared.isPaused(), false);
+    }
+
+    private void change(AtomicBoolean flag, boolean value) {
+        flag.set(value);
+        shared.alarm().ringBy(System.nanoTime());
     }
 
     /** True between {@link #pause} and {@link #resume}. */
     public boolean isPaused() {
-        return gate.isPaused();
+        return shared.isPaused().get();
     }
 
     /**
@@ -387,31 +190,31 @@ public final class Worker implements AutoCloseable {
      */
     @Override
     public void close() {
-        stop();
-        if (threads.isCurrent()) {
-            return;
-        }
+        beginClose();
         try {
-            if (!pool.awaitTermination(shutdownTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
-                interruptHandlers();
-                if (!pool.awaitTermination(GRACE.toNanos(), TimeUnit.NANOSECONDS)) {
-                    ClientContext.LOG.log(
-                            Level.WARNING,
-                            "A worker did not end in time. Its events come again when their leases end: path="
-                                    + groupPath);
-                }
+            if (!isOwnThread()) {
+                // The dispatcher ends at its own deadline.
+                ended.await();
             }
         } catch (InterruptedException e) {
-            interruptHandlers();
+            dispatcher.closeWithin(Duration.ZERO);
             Thread.currentThread().interrupt();
-        } finally {
-            pool.shutdownNow();
-            terminate();
         }
     }
 
-    private void interruptHandlers() {
-        leases.forEach(lease -> lease.end(Lease.State.STOPPING));
+    /**
+     * Works like {@link #close}, but returns at once. Call it for each of several workers before you close them, so that their
+     * shutdown timeouts do not add up.
+     */
+    public void beginClose() {
+        stop();
+        if (!isOwnThread()) {
+            dispatcher.closeWithin(shared.shutdownTimeout());
+        }
+    }
+
+    private boolean isOwnThread() {
+        return handlerThreads.isCurrent() || ownThreads.isCurrent();
     }
 
     /** The settings of a worker. */
@@ -423,6 +226,7 @@ public final class Worker implements AutoCloseable {
         private final String group;
         private int concurrency = 1;
         private boolean createsGroup = true;
+        private boolean paused;
         private LongSupplier nanoClock = System::nanoTime;
         private @Nullable Integer maxMessages;
         private @Nullable ThreadFactory threadFactory;
@@ -432,6 +236,7 @@ public final class Worker implements AutoCloseable {
         private Duration handlerTimeout = Duration.ofHours(1);
         private Duration shutdownTimeout = Duration.ofSeconds(30);
         private Predicate<Event> afterFailures = last -> false;
+        private @Nullable Function<Event, TaskRules> taskRules;
         private WorkerListener listener = new WorkerListener() {};
 
         Builder(ClientContext context, String stream, String topic, String group) {
@@ -481,6 +286,12 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
+        /** Whether the worker begins paused, and so claims nothing until {@link Worker#resume}. */
+        public Builder paused(boolean enabled) {
+            paused = enabled;
+            return this;
+        }
+
         /** Decides how long an outage has lasted. */
         Builder nanoClock(LongSupplier clock) {
             nanoClock = clock;
@@ -525,7 +336,7 @@ public final class Worker implements AutoCloseable {
 
         /**
          * Makes the threads that call the handler, such as {@code Thread.ofVirtual().factory()}. The worker keeps the JVM alive with any. On
-         * such a thread, a handler that was interrupted always counts as stopped.
+         * such a thread, a handler that was interrupted counts as stopped, so a wait that no interrupt can end is not interrupted.
          */
         public Builder threadFactory(ThreadFactory factory) {
             threadFactory = Objects.requireNonNull(factory);
@@ -538,31 +349,42 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
+        /** For {@code TaskWorker}. Like all of {@code io.keptlog.client.internal}, this method can change with any release. */
+        public Builder taskRules(Function<Event, TaskRules> rules) {
+            taskRules = Objects.requireNonNull(rules);
+            return this;
+        }
+
         /** Starts the threads and returns at once, also if the server is away. */
         public Worker start(EventHandler handler) {
             Objects.requireNonNull(handler);
-            return run(new Worker(this, events -> handler.handle(events.get(0)), false));
+            return new Worker(this, events -> handler.handle(events.get(0)), false, false).start();
         }
 
         /** The same as {@link #start}, for a handler that gets all events of a claim at once. It does not wait for a batch to fill. */
         public Worker startBatch(BatchHandler handler) {
-            return run(new Worker(this, Objects.requireNonNull(handler), true));
+            return new Worker(this, Objects.requireNonNull(handler), true, false).start();
         }
 
-        private Worker run(Worker worker) {
-            context.opened(worker.resource);
-            try {
-                worker.timer.prestartCoreThread();
-                for (int i = 0; i < concurrency; i++) {
-                    worker.pool.execute(worker::run);
-                }
-                worker.pool.shutdown();
-            } catch (RuntimeException | Error noThread) {
-                worker.pool.shutdown();
-                worker.close();
-                throw noThread;
-            }
-            return worker;
+        /**
+         * For tests. Handles events one by one on this thread until none is due, which leaves those that wait for a delay or a
+         * retry. A handler's failure does not make it throw.
+         *
+         * @throws KeptlogException if the server refuses a claim or does not answer it
+         */
+        public void drain(EventHandler handler) {
+            Objects.requireNonNull(handler);
+            new Worker(this, events -> handler.handle(events.get(0)), false, true)
+                    .start()
+                    .drain();
+        }
+
+        private @Nullable Request groupCreation() {
+            Map<String, Object> body =
+                    Map.of("name", group, "options", groupOptions, "protects_jobs", true, "implicit", true);
+            return createsGroup
+                    ? Request.json("POST", topicPath + "/consumer-groups", body, context.requestTimeout())
+                    : null;
         }
     }
 }

@@ -44,7 +44,7 @@ public interface WorkerListener {
                         + why.getMessage());
     }
 
-    /** A thread has found nothing to claim. Events may still wait for a retry, or be with another worker. Logs nothing. */
+    /** The worker has found nothing to claim, and says so about once a second. Events may still wait for a retry, or be running. Logs nothing. */
     default void onIdle() {}
 
     /** Claims or extensions of leases have begun to fail. The worker keeps trying. Its handlers go on, but others may get their events. */

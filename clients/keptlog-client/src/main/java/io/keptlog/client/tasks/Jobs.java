@@ -158,6 +158,11 @@ public final class Jobs {
         return queue(TaskType.of(type).queueOr(defaultQueue));
     }
 
+    /** Prepares a worker, which runs the jobs of the tasks that you give it. */
+    public TaskWorker.Builder newWorker() {
+        return TaskWorker.builder(this);
+    }
+
     /** The stream that has the queues. */
     public String stream() {
         return stream;

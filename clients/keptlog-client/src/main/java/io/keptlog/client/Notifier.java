@@ -7,17 +7,19 @@ import io.keptlog.client.internal.Retry;
 import io.keptlog.client.internal.ServerRefused;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Tells a worker's listener when its requests begin to fail, why they still do, and when they work again. Thread-safe. */
-final class OutageNotifier {
+/** Calls a worker's listener, and decides when it hears that requests begin to fail, still do, or work again. Thread-safe. */
+final class Notifier {
     /** A server that stops is replaced within this time if there is another one, so that is no outage yet. */
     private static final Duration CHANGE_OF_SERVER = Duration.ofSeconds(3);
 
     private final WorkerListener listener;
-    private final Consumer<Throwable> listenerFailed;
+    private final Runnable stopWorker;
+    private final AtomicReference<@Nullable KeptlogException> fatal = new AtomicReference<>();
     private final Outage outage;
     private final LongSupplier nanoClock;
     private final boolean hasOtherServers;
@@ -26,12 +28,12 @@ final class OutageNotifier {
     /** When the first request failed that no success has followed. */
     private @Nullable Long failingSinceNanos;
 
-    OutageNotifier(WorkerListener listener, Consumer<Throwable> listenerFailed, LongSupplier nanoClock, int servers) {
+    Notifier(WorkerListener listener, Runnable stopWorker, LongSupplier nanoClock, int servers) {
         this.nanoClock = nanoClock;
         this.hasOtherServers = servers > 1;
         this.outage = new Outage(nanoClock);
         this.listener = listener;
-        this.listenerFailed = listenerFailed;
+        this.stopWorker = stopWorker;
     }
 
     boolean isFinal(IOException why) {
@@ -58,7 +60,7 @@ final class OutageNotifier {
         if (outage.shouldReport(why, !inOutage)) {
             Consumer<KeptlogException> report = inOutage ? listener::onOutageContinues : listener::onOutage;
             inOutage = true;
-            callListener(() -> report.accept(KeptlogException.of(why)));
+            guard(() -> report.accept(KeptlogException.of(why)));
         }
     }
 
@@ -74,16 +76,37 @@ final class OutageNotifier {
         outage.succeeded();
         if (inOutage) {
             inOutage = false;
-            callListener(listener::onRecovery);
+            guard(listener::onRecovery);
         }
     }
 
-    /** Catches what the listener throws, because a timer's thread would swallow it. */
-    private void callListener(Runnable call) {
+    void tell(Consumer<WorkerListener> news) {
+        guard(() -> news.accept(listener));
+    }
+
+    /** Stops the worker if the listener or the worker's own code throws, because a thread of a pool would swallow that. */
+    void guard(Runnable action) {
         try {
-            call.run();
-        } catch (RuntimeException | Error e) {
-            listenerFailed.accept(e);
+            action.run();
+        } catch (RuntimeException | Error bug) {
+            fatal(new KeptlogException("client_error", 0, bug.toString(), bug));
         }
+    }
+
+    /** Stops the worker for good. Only the first cause counts. */
+    void fatal(KeptlogException why) {
+        boolean isFirst = fatal.compareAndSet(null, why);
+        stopWorker.run();
+        if (isFirst) {
+            tell(told -> told.onFatal(why));
+        } else {
+            ClientContext.LOG.log(System.Logger.Level.DEBUG, "A worker that has already failed has failed again.", why);
+        }
+    }
+
+    /** Why the worker has stopped by itself, or null. */
+    @Nullable
+    KeptlogException failure() {
+        return fatal.get();
     }
 }
