@@ -42,9 +42,9 @@ final class SpringCron {
         return String.join(" ", fields[1], fields[2], day.equals("?") ? "*" : day, fields[4], weekdays);
     }
 
-    /** Spring begins a star's steps on Monday, and reads a range from Sunday to Sunday as the whole week. */
+    /** Spring begins a star's steps on Monday, and Unix on Sunday. */
     private static String weekdays(String item) {
-        return item.equals("?") ? "*" : item.replace("*/", "1-7/").replaceFirst("^(SUN|0?7)-(SUN|0?7)", "0-7");
+        return item.equals("?") ? "*" : item.replace("*/", "1-7/");
     }
 
     private static IllegalArgumentException refusal(String expression, String why) {
