@@ -77,9 +77,9 @@ public final class Message {
         return withHeader(name, value.getBytes(UTF_8));
     }
 
-    /** Adds a header behind the others. */
+    /** Adds a header behind the others. A message has only one task, so {@code keptlog-task} replaces the earlier one. */
     public Message withHeader(String name, byte[] value) {
-        List<Header> more = new ArrayList<>(headers);
+        List<Header> more = new ArrayList<>(Header.TASK.equalsIgnoreCase(name) ? withoutHeader(name).headers : headers);
         more.add(new Header(Objects.requireNonNull(name, "name"), Objects.requireNonNull(value, "value")));
         return new Message(payload, key, contentType, List.copyOf(more), id, sending);
     }
@@ -109,7 +109,7 @@ public final class Message {
                         && name.chars().noneMatch(Character::isISOControl),
                 "A task's name must have 1 to " + TASK_MAX_CHARS
                         + " characters, without control characters and without a space at either end.");
-        return withoutHeader(Header.TASK).withHeader(Header.TASK, name);
+        return withHeader(Header.TASK, name);
     }
 
     /** Sets the id: a UUID, 32 hex digits, or a decimal number below 2^128. Otherwise it gets a unique one. Ids do not prevent duplicates. */

@@ -7,7 +7,9 @@ import io.keptlog.client.Event;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.WeakHashMap;
 
@@ -17,7 +19,10 @@ final class BatchDispatcher implements BatchHandler {
     /** After a failure, the worker passes the same objects again. A run whose method has returned is not repeated then. */
     private final Set<Event> handled = Collections.newSetFromMap(Collections.synchronizedMap(new WeakHashMap<>()));
 
-    private record Run(ListenerMethod method, List<ListenerMethod.Argument> arguments) {}
+    /** The worker reports the failure of a whole call with its first event, which may be of another type. */
+    private final Map<Event, ListenerEndpoint> failedIn = Collections.synchronizedMap(new WeakHashMap<>());
+
+    private record Run(ListenerEndpoint listener, List<ListenerMethod.Argument> arguments) {}
 
     BatchDispatcher(TypeRouter router) {
         this.router = router;
@@ -25,20 +30,29 @@ final class BatchDispatcher implements BatchHandler {
 
     @Override
     public void handle(List<Event> events) throws Exception {
+        events.forEach(failedIn::remove);
         List<Run> runs = runsOf(events);
         for (int i = 0; i < runs.size(); i++) {
             List<ListenerMethod.Argument> arguments = runs.get(i).arguments();
             List<Event> own =
                     arguments.stream().map(ListenerMethod.Argument::event).toList();
             try {
-                runs.get(i).method().call(arguments);
+                runs.get(i).listener().method().call(arguments);
             } catch (BatchFailedException e) {
                 throw inWholeBatch(e, own);
+            } catch (Exception | Error e) {
+                failedIn.put(events.get(0), runs.get(i).listener());
+                throw e;
             }
             if (i < runs.size() - 1) {
                 handled.addAll(own);
             }
         }
+    }
+
+    /** Returns the listener that has failed, for the event with which the worker reports the failure. */
+    Optional<ListenerEndpoint> failedWith(Event event) {
+        return Optional.ofNullable(failedIn.get(event)).or(() -> router.find(event));
     }
 
     /** Reads all events first, so that one which cannot be read fails before any method is called. */
@@ -49,11 +63,11 @@ final class BatchDispatcher implements BatchHandler {
                 continue;
             }
             try {
-                ListenerMethod method = router.require(event);
-                if (runs.isEmpty() || !runs.get(runs.size() - 1).method().equals(method)) {
-                    runs.add(new Run(method, new ArrayList<>()));
+                ListenerEndpoint listener = router.require(event);
+                if (runs.isEmpty() || !runs.get(runs.size() - 1).listener().equals(listener)) {
+                    runs.add(new Run(listener, new ArrayList<>()));
                 }
-                runs.get(runs.size() - 1).arguments().add(method.read(event));
+                runs.get(runs.size() - 1).arguments().add(listener.method().read(event));
             } catch (RuntimeException e) {
                 throw new BatchFailedException(event, e);
             }

@@ -10,11 +10,13 @@ import java.net.HttpURLConnection;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -42,12 +44,13 @@ final class BroadcastContainer extends ListenerContainer {
 
     BroadcastContainer(
             List<ListenerEndpoint> listeners,
+            Function<Event, Optional<ListenerEndpoint>> failedWith,
             Supplier<Reader.Builder> readers,
             String start,
             EventHandler handler,
             ThreadFactory threads,
             Duration shutdownTimeout) {
-        super(listeners);
+        super(listeners, failedWith);
         this.readers = readers;
         this.start = start;
         this.handler = handler;
@@ -126,8 +129,7 @@ final class BroadcastContainer extends ListenerContainer {
                 handler.handle(event);
             } catch (Throwable failure) {
                 LOG.error(
-                        "A broadcast listener failed, and its event is skipped: listener=" + name() + " partition="
-                                + event.partition() + " offset=" + event.offset(),
+                        "A broadcast listener failed, and its event is skipped: " + describeFailed(event),
                         LogText.escaped(failure));
             }
             // A handler that leaves its thread interrupted would fail every later poll.

@@ -101,8 +101,9 @@ final class ContainerFactory {
             worker.threadFactory(threads("keptlog-worker-" + first.group()));
         }
         if (isBatch) {
-            return new GroupContainer(listeners, worker, isRelative, onDelivery -> {
-                BatchHandler observed = observations.observedBatch(first, new BatchDispatcher(router));
+            var dispatcher = new BatchDispatcher(router);
+            return new GroupContainer(listeners, dispatcher::failedWith, worker, isRelative, onDelivery -> {
+                BatchHandler observed = observations.observedBatch(first, dispatcher);
                 return worker.startBatch(events -> {
                     onDelivery.run();
                     observed.handle(events);
@@ -110,10 +111,10 @@ final class ContainerFactory {
             });
         }
         EventHandler handler = event -> {
-            ListenerMethod method = router.require(event);
+            ListenerMethod method = router.require(event).method();
             method.call(List.of(method.read(event)));
         };
-        return new GroupContainer(listeners, worker, isRelative, onDelivery -> {
+        return new GroupContainer(listeners, router::find, worker, isRelative, onDelivery -> {
             EventHandler observed = observations.observed(first, handler);
             return worker.start(event -> {
                 onDelivery.run();
@@ -126,7 +127,7 @@ final class ContainerFactory {
         ListenerEndpoint first = listeners.get(0);
         var hasSkipped = new AtomicBoolean();
         EventHandler handler = event -> {
-            ListenerMethod method = router.find(event).orElse(null);
+            ListenerMethod method = router.find(event).map(ListenerEndpoint::method).orElse(null);
             if (method != null) {
                 method.call(List.of(method.read(event)));
             } else if (hasSkipped.compareAndSet(false, true)) {
@@ -138,6 +139,7 @@ final class ContainerFactory {
         var unused = client.newReader(first.stream(), first.topic());
         return new BroadcastContainer(
                 listeners,
+                router::find,
                 () -> client.newReader(first.stream(), first.topic()),
                 shared(listeners, "start", ListenerEndpoint::start).orElse("now"),
                 observations.observed(first, handler),

@@ -10,6 +10,7 @@ import io.keptlog.client.internal.LogText;
 import io.keptlog.client.internal.ServerRefused;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.apache.commons.logging.Log;
@@ -41,10 +42,11 @@ final class GroupContainer extends ListenerContainer implements WorkerListener {
     /** @param starter starts a worker with these settings, whose handler runs the given action first */
     GroupContainer(
             List<ListenerEndpoint> listeners,
+            Function<Event, Optional<ListenerEndpoint>> failedWith,
             Worker.Builder settings,
             boolean hasRelativeStart,
             Function<Runnable, Worker> starter) {
-        super(listeners);
+        super(listeners, failedWith);
         this.settings = settings;
         this.hasRelativeStart = hasRelativeStart;
         this.starter = starter;
@@ -175,9 +177,8 @@ final class GroupContainer extends ListenerContainer implements WorkerListener {
     @Override
     public void onFailure(Event event, Throwable failure) {
         LOG.warn(
-                (failure instanceof RejectException ? "An event was rejected" : "A listener failed") + ": listener="
-                        + name() + " partition=" + event.partition() + " offset=" + event.offset() + " delivery="
-                        + event.deliveryCount(),
+                (failure instanceof RejectException ? "An event was rejected" : "A listener failed") + ": "
+                        + describeFailed(event) + " delivery=" + event.deliveryCount(),
                 LogText.escaped(failure));
     }
 }

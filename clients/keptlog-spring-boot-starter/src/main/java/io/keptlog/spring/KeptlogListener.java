@@ -20,7 +20,7 @@ import org.springframework.aot.hint.annotation.Reflective;
  * event may come again after a crash, so the method should be safe to repeat.
  *
  * <p>If the methods of one group take different types, each event goes to the method for its {@link #type}. They then share their threads, and a
- * setting on one of them counts for all.
+ * setting on one of them counts for all. An event of a type that no method takes waits for up to an hour, because newer code may take it.
  *
  * <p>All attributes may contain {@code ${…}} and {@code #{…}}.
  */
@@ -45,7 +45,7 @@ public @interface KeptlogListener {
     String broadcast() default "false";
 
     /**
-     * The names of the types that this method takes, as in the header {@code ce-type} or {@code keptlog-type}. The default is the name that
+     * The names of the types that this method takes, as in the header {@code ce-type} or {@code keptlog-task}. The default is the name that
      * {@link KeptlogTemplate} gives to the payload's class. Without this attribute, the only method of a group also takes
      * the events that name no type.
      */

@@ -18,7 +18,7 @@ import org.springframework.util.ClassUtils;
  *
  * <p>A {@code byte[]} is sent as it is, a {@code String} as text, a {@link Message} or an event with its own key and headers, Spring's
  * {@code Message} as its payload with its headers, and anything else as JSON.
- * The application's own types get the header {@code keptlog-type}: their {@code @JsonTypeName}, or else their simple name.
+ * The application's own types get the header {@code keptlog-task}: their {@code @JsonTypeName}, or else their simple name.
  */
 public class KeptlogTemplate {
     private static final Log LOG = LogFactory.getLog(KeptlogTemplate.class);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.Event;
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.internal.ServerRefused;
 import java.net.HttpURLConnection;
@@ -8,6 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Gets events for one listener, or for the methods that share them by type. It can be stopped and started again. */
@@ -15,11 +17,14 @@ abstract class ListenerContainer {
     static final long RETRY_SECONDS = 5;
 
     private final List<ListenerEndpoint> listeners;
+    private final Function<Event, Optional<ListenerEndpoint>> failedWith;
     private volatile CompletableFuture<Void> resumed = CompletableFuture.allOf();
     private volatile @Nullable KeptlogException refusal;
 
-    ListenerContainer(List<ListenerEndpoint> listeners) {
+    /** @param failedWith finds the listener that has failed with an event */
+    ListenerContainer(List<ListenerEndpoint> listeners, Function<Event, Optional<ListenerEndpoint>> failedWith) {
         this.listeners = listeners;
+        this.failedWith = failedWith;
     }
 
     /** Runs until {@code stop} completes, on a thread that keeps the JVM alive. The shutdown timeout limits the wait for the result. */
@@ -75,6 +80,12 @@ abstract class ListenerContainer {
     final String name() {
         return String.join(
                 ",", listeners.stream().map(ListenerEndpoint::id).distinct().toList());
+    }
+
+    /** Describes a failed event for the log. It names all listeners only if none of them takes the event. */
+    final String describeFailed(Event event) {
+        return "listener=" + failedWith.apply(event).map(ListenerEndpoint::id).orElseGet(this::name) + " partition="
+                + event.partition() + " offset=" + event.offset();
     }
 
     /** Why the listener does not run. */

@@ -8,6 +8,7 @@ import io.keptlog.client.Message;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.ReturnException;
 import io.keptlog.client.RunningJob;
+import io.keptlog.client.UnknownEventException;
 import java.lang.reflect.Type;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -24,6 +25,9 @@ import org.springframework.messaging.support.MessageBuilder;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JavaType;
 import tools.jackson.databind.exc.InvalidDefinitionException;
+import tools.jackson.databind.exc.InvalidFormatException;
+import tools.jackson.databind.exc.InvalidTypeIdException;
+import tools.jackson.databind.exc.UnrecognizedPropertyException;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Turns the application's objects into messages, and events into objects. */
@@ -37,22 +41,22 @@ final class PayloadConverter {
     private final JsonMapper json;
 
     PayloadConverter(JsonMapper json) {
-        this.json = json;
+        this.json = AbsentPrimitives.addTo(json);
     }
 
     Message toMessage(Object payload) {
         Objects.requireNonNull(payload, "The payload must not be null. For an empty one, send an empty byte[].");
         if (payload instanceof Message message) {
-            return message;
+            return TypeNames.withTask(message);
         }
         if (payload instanceof org.springframework.messaging.Message<?> spring) {
-            return SpringMessages.withHeadersOf(spring, toMessage(spring.getPayload()));
+            return TypeNames.withTask(SpringMessages.withHeadersOf(spring, toMessage(spring.getPayload())));
         }
         if (payload instanceof MessageBuilder<?> builder) {
             return toMessage(builder.build());
         }
         if (payload instanceof Event event) {
-            return event.toMessage();
+            return TypeNames.withTask(event.toMessage());
         }
         if (payload instanceof byte[] bytes) {
             return Message.of(bytes);
@@ -63,7 +67,7 @@ final class PayloadConverter {
         Message message = Message.of(json.writeValueAsBytes(payload)).withContentType("application/json");
         Class<?> type = payload instanceof Enum<?> constant ? constant.getDeclaringClass() : payload.getClass();
         return TypeNames.of(type)
-                .map(name -> message.withHeader(TypeNames.HEADER, name))
+                .map(name -> message.withTask(name).withHeader(TypeNames.HEADER, name))
                 .orElse(message);
     }
 
@@ -100,6 +104,7 @@ final class PayloadConverter {
      *
      * @return null for an empty payload and for JSON's null, unless the type is text or bytes
      * @throws RejectException if the payload is not of this type, which no retry would change
+     * @throws UnknownEventException if the payload has a name that only newer code may know
      * @throws ReturnException if the fault is in the type, so that the event waits for a corrected application
      */
     @Nullable
@@ -125,8 +130,19 @@ final class PayloadConverter {
                         "The payload is a JSON object, but the listener takes a list. To get several events at once, set batch = \"true\".",
                         e);
             }
-            throw new RejectException("The payload cannot be read as " + type.getTypeName() + ": " + rootMessage(e), e);
+            String reason = "The payload cannot be read as " + type.getTypeName() + ": " + rootMessage(e);
+            throw hasUnknownName(e) ? new UnknownEventException(reason) : new RejectException(reason, e);
         }
+    }
+
+    /** Whether the payload names a constant, a subtype or a member that this application lacks. */
+    private static boolean hasUnknownName(JacksonException failure) {
+        return switch (failure) {
+            case InvalidTypeIdException subtype -> subtype.getTypeId() != null;
+            case InvalidFormatException value ->
+                value.getTargetType() != null && value.getTargetType().isEnum();
+            default -> failure instanceof UnrecognizedPropertyException;
+        };
     }
 
     /** A constructor's own complaint says more than Jackson's wrapper, and a reason is short. */

@@ -45,7 +45,11 @@ final class SpringMessages {
                 message = withHeader(message, name, header.getValue());
             }
         }
-        return message;
+        // A task that equals the type has been copied along with it. Any other is the sender's own choice.
+        Object task = headers.get(TypeNames.TASK_HEADER);
+        return task == null || task.equals(headers.get(TypeNames.HEADER))
+                ? message
+                : withHeader(message, TypeNames.TASK_HEADER, task);
     }
 
     private static String contentType(String named, Object payload, @Nullable String own) {

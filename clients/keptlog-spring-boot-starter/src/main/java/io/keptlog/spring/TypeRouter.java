@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import io.keptlog.client.Event;
 import io.keptlog.client.RejectException;
+import io.keptlog.client.UnknownEventException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -44,15 +45,11 @@ final class TypeRouter {
         }
     }
 
-    Optional<ListenerMethod> find(Event event) {
-        return listenerOf(event).map(ListenerEndpoint::method);
-    }
-
     boolean runsAfterFailures(Event lastJob) {
-        return listenerOf(lastJob).filter(ListenerEndpoint::afterFailures).isPresent();
+        return find(lastJob).filter(ListenerEndpoint::afterFailures).isPresent();
     }
 
-    private Optional<ListenerEndpoint> listenerOf(Event event) {
+    Optional<ListenerEndpoint> find(Event event) {
         List<String> names = TypeNames.in(event);
         for (String name : names) {
             ListenerEndpoint listener = byName.get(name);
@@ -64,15 +61,21 @@ final class TypeRouter {
         return Optional.ofNullable(other);
     }
 
-    /** @throws RejectException if no method takes the event */
-    ListenerMethod require(Event event) {
-        return find(event).orElseThrow(() -> new RejectException(whyNone(event)));
+    /**
+     * @throws UnknownEventException if no method takes the event's type, which newer code may do
+     * @throws RejectException if the event names no type, and no method takes such events
+     */
+    ListenerEndpoint require(Event event) {
+        return find(event)
+                .orElseThrow(() -> TypeNames.in(event).isEmpty()
+                        ? new RejectException(whyNone(event))
+                        : new UnknownEventException(whyNone(event)));
     }
 
     String whyNone(Event event) {
         List<String> names = TypeNames.in(event);
         return (names.isEmpty()
-                        ? "No listener takes an event without the header keptlog-type or ce-type."
+                        ? "No listener takes an event without the header keptlog-task or ce-type."
                         : "No listener takes the type " + shown(names.get(0)) + ".")
                 + " There are listeners for " + String.join(", ", byName.keySet()) + "."
                 + (byName.size() == 1

@@ -8,6 +8,8 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.annotation.JsonTypeName;
 import io.keptlog.client.BatchFailedException;
 import io.keptlog.client.Event;
+import io.keptlog.client.Job;
+import io.keptlog.client.JobFilter;
 import io.keptlog.client.Message;
 import io.keptlog.client.RejectException;
 import java.util.List;
@@ -49,22 +51,16 @@ class ListenersTest extends WithTopic {
         createGroup(Map.of());
         send(
                 new Placed(1),
-                new Refunded(2),
                 new Cancelled(3),
                 Message.json("{\"order\": 4}"),
                 Message.json("{\"order\": 5}").withHeader("Ce-Type", "order.cancelled"),
-                Message.json("{\"order\": 6}").withHeader("keptlog-type", Placed.class.getName()),
                 new Placed(7));
 
         with(new ByType()).run(context -> {
             assertThat(take(seen, 4)).containsExactly(new Placed(1), new Cancelled(3), new Cancelled(5), new Placed(7));
-            assertThat(reasons(3))
-                    .satisfiesExactly(
-                            reason -> assertThat(reason)
-                                    .isEqualTo(
-                                            "No listener takes the type Refunded. There are listeners for Placed, order.cancelled."),
-                            reason -> assertThat(reason).contains("without the header keptlog-type or ce-type"),
-                            reason -> assertThat(reason).contains("the type io.keptlog"));
+            assertThat(reasons(1))
+                    .containsExactly("No listener takes an event without the header keptlog-task or ce-type."
+                            + " There are listeners for Placed, order.cancelled.");
         });
     }
 
@@ -102,17 +98,24 @@ class ListenersTest extends WithTopic {
     @Test
     void aLoneListenerTakesItsOwnTypeAndEventsThatNameNone() {
         createGroup(Map.of());
-        send(
+        for (Object payload : List.of(
                 Message.json("{\"order\": 1}"),
-                Message.json("{\"order\": 2}").withHeader("keptlog-type", "OrderCancelled"),
+                Message.json("{\"order\": 2}").withHeader("keptlog-type", Placed.class.getName()),
                 Message.json("{\"order\": 3}").withHeader("ce-type", "order.returned"),
                 new Refunded(4),
-                new Placed(5));
+                new Placed(5))) {
+            template.send("shop", topic, payload).join();
+        }
 
-        with(new Lone()).run(context -> {
-            assertThat(take(seen, 2)).containsExactly(new Placed(1), new Placed(5));
-            assertThat(reasons(3).get(0)).startsWith("No listener takes the type OrderCancelled.");
-        });
+        with(new Lone())
+                .run(context -> assertThat(take(seen, 2)).containsExactly(new Placed(1), new Placed(5)));
+
+        assertThat(client.admin().jobs("shop", topic, "g", JobFilter.in(Job.State.RETRYING)))
+                .extracting(Job::reason)
+                .satisfiesExactly(
+                        reason -> assertThat(reason).contains("No listener takes the type io.keptlog"),
+                        reason -> assertThat(reason).contains("No listener takes the type order.returned."),
+                        reason -> assertThat(reason).contains("No listener takes the type Refunded."));
     }
 
     class Batches {
