@@ -10,7 +10,7 @@
 
   <artifactId>keptlog-spring-boot-starter</artifactId>
   <name>Keptlog Spring Boot starter</name>
-  <description>Sends and handles Keptlog's messages in a Spring Boot application.</description>
+  <description>Runs Keptlog's tasks and schedules, and sends and handles its events, in a Spring Boot application.</description>
 
   <properties>
     <spring-boot.version>4.2.1</spring-boot.version>
@@ -88,6 +88,11 @@
       <artifactId>spring-boot-testcontainers</artifactId>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-docker-compose</artifactId>
+      <optional>true</optional>
+    </dependency>
 
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -124,6 +129,11 @@
       <groupId>com.github.siom79.japicmp</groupId>
       <artifactId>japicmp</artifactId>
       <version>0.27.0</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-aspectj</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

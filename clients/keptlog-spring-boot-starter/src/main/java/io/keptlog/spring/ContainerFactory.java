@@ -127,7 +127,8 @@ final class ContainerFactory {
         ListenerEndpoint first = listeners.get(0);
         var hasSkipped = new AtomicBoolean();
         EventHandler handler = event -> {
-            ListenerMethod method = router.find(event).map(ListenerEndpoint::method).orElse(null);
+            ListenerMethod method =
+                    router.find(event).map(ListenerEndpoint::method).orElse(null);
             if (method != null) {
                 method.call(List.of(method.read(event)));
             } else if (hasSkipped.compareAndSet(false, true)) {

@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Producer;
+import io.keptlog.client.tasks.Jobs;
 import io.micrometer.observation.ObservationRegistry;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -65,6 +66,35 @@ public final class KeptlogAutoConfiguration {
                 properties.shutdownTimeout());
     }
 
+    @Bean
+    @ConditionalOnMissingBean
+    Jobs keptlogJobs(
+            KeptlogClient client,
+            ObjectProvider<JsonMapper> mapper,
+            Observations observations,
+            Environment environment) {
+        return ClientFactory.newJobs(client, properties, environment)
+                .jsonMapper(mapper.getIfUnique(JsonMapper::shared))
+                .sendHook(observations)
+                .build();
+    }
+
+    @Bean
+    TaskContainer keptlogWorker(
+            ConfigurableListableBeanFactory beans,
+            Jobs jobs,
+            Observations observations,
+            ListenerRegistry listeners,
+            Environment environment) {
+        return new TaskContainer(
+                new AnnotatedBeans(beans),
+                jobs,
+                observations,
+                properties,
+                listeners,
+                Threading.VIRTUAL.isActive(environment));
+    }
+
     /** Runs after all beans exist, so that a class which uses the template can also declare topics. Listeners start later. */
     @Bean
     @ConditionalOnBooleanProperty(name = "keptlog.client.declare-topics", matchIfMissing = true)
@@ -94,8 +124,11 @@ public final class KeptlogAutoConfiguration {
         @ConditionalOnEnabledHealthIndicator("keptlog")
         @ConditionalOnMissingBean(name = "keptlogHealthIndicator")
         KeptlogHealthIndicator keptlogHealthIndicator(
-                KeptlogClient client, ListenerRegistry listeners, ObjectProvider<PublicationBacklog> backlog) {
-            return new KeptlogHealthIndicator(client.admin(), listeners, backlog.getIfAvailable());
+                KeptlogClient client,
+                ListenerRegistry listeners,
+                TaskContainer tasks,
+                ObjectProvider<PublicationBacklog> backlog) {
+            return new KeptlogHealthIndicator(client.admin(), listeners, tasks, backlog.getIfAvailable());
         }
     }
 }

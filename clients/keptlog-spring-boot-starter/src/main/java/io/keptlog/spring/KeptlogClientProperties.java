@@ -4,6 +4,8 @@ package io.keptlog.spring;
 import io.keptlog.client.Durability;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
@@ -21,8 +23,11 @@ import org.springframework.util.unit.DataSize;
  * @param caFile PEM file with the certificates to trust, which is read again when it changes. An SSL bundle takes precedence.
  * @param requestTimeout Time to wait for one response.
  * @param retryTimeout Time for which administrative calls, such as declaring topics, retry while the server is away.
- * @param shutdownTimeout Time that a shutdown waits for running listeners, and then again for the receipts of sent messages.
+ * @param shutdownTimeout Time that a shutdown waits for running tasks and listeners, and then again for the receipts of sent messages.
  * @param declareTopics Whether to create and check the topics of KeptlogTopic beans at the start.
+ * @param stream Stream that has the queues of tasks.
+ * @param defaultQueue Queue of the tasks and schedules that name none. Defaults to spring.application.name, then to "default".
+ * @param queues Options and concurrency of each queue, by its name.
  */
 @ConfigurationProperties("keptlog.client")
 record KeptlogClientProperties(
@@ -37,10 +42,26 @@ record KeptlogClientProperties(
         @DefaultValue("60s") Duration retryTimeout,
         @DefaultValue("20s") Duration shutdownTimeout,
         @DefaultValue("true") boolean declareTopics,
+        @DefaultValue("tasks") String stream,
+        @Nullable String defaultQueue,
+        @DefaultValue Map<String, QueueProperties> queues,
+        @DefaultValue Worker worker,
         @DefaultValue Ssl ssl,
         @DefaultValue Producer producer,
         @DefaultValue Listener listener,
         @DefaultValue Modulith modulith) {
+
+    /**
+     * The worker, which runs tasks and scheduled methods.
+     *
+     * @param autoStartup Whether the worker starts with the application. Without it, this instance only sends jobs.
+     * @param concurrency Number of jobs of each queue that this instance runs at once, unless the queue sets its own.
+     * @param queues Queues whose jobs this instance runs. By default, it runs those of all its methods.
+     */
+    record Worker(
+            @DefaultValue("true") boolean autoStartup,
+            @DefaultValue("8") int concurrency,
+            @DefaultValue Set<String> queues) {}
 
     /**
      * TLS.

@@ -14,18 +14,21 @@ import org.springframework.boot.health.contributor.AbstractHealthIndicator;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.Status;
 
-/** Up if a server answers and accepts the credentials, no listener has been refused, no listener's group has paused itself, and no publication is overdue. */
+/** Up if a server answers and accepts the credentials, no listener or queue has been refused, no listener's group has paused itself, and no publication is overdue. */
 final class KeptlogHealthIndicator extends AbstractHealthIndicator {
     private static final Log LOG = LogFactory.getLog(KeptlogHealthIndicator.class);
 
     private final Admin admin;
     private final ListenerRegistry listeners;
+    private final TaskContainer tasks;
     private final @Nullable PublicationBacklog backlog;
 
-    KeptlogHealthIndicator(Admin admin, ListenerRegistry listeners, @Nullable PublicationBacklog backlog) {
+    KeptlogHealthIndicator(
+            Admin admin, ListenerRegistry listeners, TaskContainer tasks, @Nullable PublicationBacklog backlog) {
         super("Keptlog's health check failed");
         this.admin = admin.withoutRetries();
         this.listeners = listeners;
+        this.tasks = tasks;
         this.backlog = backlog;
     }
 
@@ -40,10 +43,15 @@ final class KeptlogHealthIndicator extends AbstractHealthIndicator {
         for (GroupName group : listeners.groups()) {
             pauseReason(group).ifPresent(reason -> paused.put(group.toString(), reason));
         }
-        boolean isUp = refused.isEmpty() && paused.isEmpty() && (backlog == null || backlog.isHealthy());
+        Map<String, String> queues = tasks.problems();
+        boolean isUp =
+                refused.isEmpty() && queues.isEmpty() && paused.isEmpty() && (backlog == null || backlog.isHealthy());
         health.status(isUp ? Status.UP : Status.DOWN);
         if (!refused.isEmpty()) {
             health.withDetail("refusedListeners", refused);
+        }
+        if (!queues.isEmpty()) {
+            health.withDetail("stoppedQueues", queues);
         }
         if (!paused.isEmpty()) {
             health.withDetail("pausedGroups", paused);

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
-import java.lang.reflect.Method;
+import static io.keptlog.spring.Attributes.duration;
+import static io.keptlog.spring.Attributes.flag;
+import static io.keptlog.spring.Attributes.number;
+import static io.keptlog.spring.Attributes.text;
+
 import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
@@ -9,7 +13,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
-import org.springframework.boot.convert.DurationStyle;
 import org.springframework.util.Assert;
 
 /** A listener method with the attributes of its annotation, resolved and checked. An empty group means a broadcast. */
@@ -29,12 +32,10 @@ record ListenerEndpoint(
         Optional<String> start,
         ListenerMethod method) {
 
-    /** The listener's bean, behind its proxy. */
-    record Bean(String name, Object instance, Class<?> type) {}
-
-    static ListenerEndpoint of(Bean bean, Method method, KeptlogListener listener, ListenerSupport support) {
+    static ListenerEndpoint of(AnnotatedBeans.Found<KeptlogListener> found, ListenerSupport support) {
+        KeptlogListener listener = found.annotation();
         UnaryOperator<String> resolver = support.resolver();
-        String name = bean.type().getSimpleName() + "." + method.getName();
+        String name = found.name();
         try {
             String group = resolver.apply(listener.group());
             if (flag("broadcast", resolver.apply(listener.broadcast()))) {
@@ -46,7 +47,7 @@ record ListenerEndpoint(
             }
             boolean isBatch = flag("batch", resolver.apply(listener.batch()));
             var endpoint = new ListenerEndpoint(
-                    bean.name(),
+                    found.beanName(),
                     name,
                     text(resolver.apply(listener.id())).orElse(name),
                     resolver.apply(listener.stream()),
@@ -64,9 +65,9 @@ record ListenerEndpoint(
                     text(resolver.apply(listener.lease())).map(value -> duration("lease", value)),
                     text(resolver.apply(listener.start())).map(ListenerEndpoint::start),
                     new ListenerMethod(
-                            bean.instance(),
-                            bean.type(),
-                            method,
+                            found.bean(),
+                            found.type(),
+                            found.method(),
                             isBatch,
                             flag("storeResult", resolver.apply(listener.storeResult())),
                             support));
@@ -92,34 +93,6 @@ record ListenerEndpoint(
 
     boolean isBroadcast() {
         return group.isEmpty();
-    }
-
-    private static Optional<String> text(String attribute) {
-        return Optional.of(attribute.strip()).filter(value -> !value.isEmpty());
-    }
-
-    private static boolean flag(String attribute, String value) {
-        boolean isTrue = value.strip().equalsIgnoreCase("true");
-        Assert.state(
-                isTrue || value.strip().equalsIgnoreCase("false"),
-                attribute + " must be true or false, not \"" + value + "\".");
-        return isTrue;
-    }
-
-    private static int number(String attribute, String value) {
-        try {
-            return Integer.parseInt(value);
-        } catch (NumberFormatException e) {
-            throw new IllegalArgumentException(attribute + " must be a number, not \"" + value + "\".", e);
-        }
-    }
-
-    /** Spring would read a bare number as milliseconds, and the unit M, which people also write for months, as minutes. */
-    private static Duration duration(String attribute, String value) {
-        Assert.state(
-                value.matches("(?i)\\d+(ms|s|(?-i:m)|h|d)|P[\\dDTHMS.]+"),
-                attribute + " must be a duration with a unit, such as 30s or 5m, not \"" + value + "\".");
-        return DurationStyle.detectAndParse(value);
     }
 
     /** Returns "first", "now", an instant, or milliseconds with their unit, which the server reads too. */

@@ -132,7 +132,7 @@ record ListenerParameter(@Nullable Type payloadType, Function<Event, @Nullable O
         return typeOf(element);
     }
 
-    private static Type typeOf(ResolvableType argument) {
+    static Type typeOf(ResolvableType argument) {
         return argument.getType() instanceof ParameterizedType generic ? generic : argument.toClass();
     }
 

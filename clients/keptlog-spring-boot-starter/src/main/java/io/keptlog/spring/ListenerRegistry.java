@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,26 +12,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
-import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.beans.factory.config.EmbeddedValueResolver;
 import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.context.SmartLifecycle;
-import org.springframework.core.MethodIntrospector;
-import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.convert.ConversionService;
 import org.springframework.util.Assert;
-import org.springframework.util.ClassUtils;
 
 /** Finds the listener methods, also those of lazy beans, and starts and stops them with the application. */
 final class ListenerRegistry implements KeptlogListenerRegistry, SmartInitializingSingleton, SmartLifecycle {
     /** Listeners start after the web server and stop before it, as those of Spring for Apache Kafka do. */
-    private static final int PHASE = DEFAULT_PHASE - 100;
+    static final int PHASE = DEFAULT_PHASE - 100;
     /** A server that is away must not hold up the application's start for long. */
-    private static final long READY_WAIT_SECONDS = 10;
+    static final long READY_WAIT_SECONDS = 10;
 
     private final ConfigurableListableBeanFactory beans;
     private final PayloadConverter converter;
@@ -64,36 +55,13 @@ final class ListenerRegistry implements KeptlogListenerRegistry, SmartInitializi
     }
 
     private List<ListenerEndpoint> search() {
-        List<ListenerEndpoint> found = new ArrayList<>();
+        var annotated = new AnnotatedBeans(beans);
         ConversionService conversions = Objects.requireNonNullElseGet(
                 beans.getConversionService(), ApplicationConversionService::getSharedInstance);
-        var support = new ListenerSupport(converter, conversions, this::resolve, beans);
-        for (String name : beans.getBeanNamesForType(Object.class)) {
-            if (ScopedProxyUtils.isScopedTarget(name)) {
-                continue;
-            }
-            Class<?> type = AutoProxyUtils.determineTargetClass(beans, name);
-            if (type != null && AnnotationUtils.isCandidateClass(type, KeptlogListener.class)) {
-                MethodIntrospector.MetadataLookup<KeptlogListener> lookup =
-                        method -> AnnotatedElementUtils.findMergedAnnotation(method, KeptlogListener.class);
-                MethodIntrospector.selectMethods(type, lookup).forEach((method, listener) -> {
-                    var bean = new ListenerEndpoint.Bean(name, beans.getBean(name), ClassUtils.getUserClass(type));
-                    found.add(ListenerEndpoint.of(bean, method, listener, support));
-                });
-            }
-        }
-        found.sort(Comparator.comparing(ListenerEndpoint::name));
-        return found;
-    }
-
-    /** Spring leaves a placeholder as it is if the application has no configurer for them. */
-    private String resolve(String attribute) {
-        String resolved =
-                Objects.requireNonNullElse(new EmbeddedValueResolver(beans).resolveStringValue(attribute), "");
-        if (resolved.contains("${")) {
-            throw new IllegalArgumentException("No property resolves " + resolved + ".");
-        }
-        return resolved;
+        var support = new ListenerSupport(converter, conversions, annotated::resolve, beans);
+        return annotated.methodsWith(KeptlogListener.class).stream()
+                .map(found -> ListenerEndpoint.of(found, support))
+                .toList();
     }
 
     private Stream<ListenerEndpoint> listeners() {

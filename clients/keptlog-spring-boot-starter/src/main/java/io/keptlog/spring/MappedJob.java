@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.Event;
 import io.keptlog.client.JobBatch;
 import io.keptlog.client.RunningJob;
 import io.keptlog.client.internal.LogText;
@@ -13,6 +14,21 @@ import tools.jackson.databind.json.JsonMapper;
 /** A running job that turns objects into JSON with the application's mapper, so that results look like its payloads. */
 record MappedJob(RunningJob job, JsonMapper mapper) implements RunningJob {
     private static final Log LOG = LogFactory.getLog(MappedJob.class);
+
+    @Override
+    public Event event() {
+        return job.event();
+    }
+
+    @Override
+    public boolean isLastDelivery() {
+        return job.isLastDelivery();
+    }
+
+    @Override
+    public @Nullable String reason() {
+        return job.reason();
+    }
 
     @Override
     public void setResult(@Nullable Object value) {

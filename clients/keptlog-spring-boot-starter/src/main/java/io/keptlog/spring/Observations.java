@@ -6,18 +6,29 @@ import io.keptlog.client.Event;
 import io.keptlog.client.EventHandler;
 import io.keptlog.client.Message;
 import io.keptlog.client.Receipt;
+import io.keptlog.client.RunningJob;
+import io.keptlog.client.tasks.SendHook;
 import io.micrometer.common.KeyValue;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.observation.transport.ReceiverContext;
 import io.micrometer.observation.transport.SenderContext;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.MDC;
 
-/** Observes sends and listeners, with OpenTelemetry's names for messaging. The application's tracer writes and reads the headers. */
-final class Observations {
+/** Observes sends, listeners and tasks, with OpenTelemetry's names for messaging. The application's tracer writes and reads the headers. */
+final class Observations implements SendHook {
+    private static final String JOB_KEY = "keptlog.job";
+    private static final String TASK_KEY = "keptlog.task";
+    private static final String TASK_TAG = "messaging.keptlog.task";
+
     private final ObservationRegistry registry;
 
     Observations(ObservationRegistry registry) {
@@ -56,6 +67,60 @@ final class Observations {
         return traced;
     }
 
+    @Override
+    public <T> T around(Send send, Supplier<T> proceed) {
+        if (registry.isNoop()) {
+            return proceed.get();
+        }
+        var context =
+                new SenderContext<Send>((carrier, name, value) -> send.headers().put(name, value));
+        context.setCarrier(send);
+        context.setRemoteServiceName("keptlog");
+        return observation("keptlog.jobs", "send", send.queue(), context)
+                .lowCardinalityKeyValue(TASK_TAG, Objects.requireNonNullElse(send.task(), KeyValue.NONE_VALUE))
+                .highCardinalityKeyValue("messaging.batch.message_count", Integer.toString(send.jobs()))
+                .observe(proceed);
+    }
+
+    /** Observes one try of a job, and names the job in the MDC meanwhile. */
+    @Nullable
+    Object task(String queue, RunningJob job, Callable<@Nullable Object> handler) throws Exception {
+        return handling("keptlog.task", queue, job, handler);
+    }
+
+    /** Works like {@link #task}, under another name, so that the hook does not count as a try that has succeeded. */
+    @Nullable
+    Object onDead(String queue, RunningJob job, Callable<@Nullable Object> hook) throws Exception {
+        return handling("keptlog.task.dead", queue, job, hook);
+    }
+
+    private @Nullable Object handling(String name, String queue, RunningJob job, Callable<@Nullable Object> handler)
+            throws Exception {
+        String id = job.id().toString();
+        String task = Objects.requireNonNullElse(job.task(), KeyValue.NONE_VALUE);
+        MDC.put(JOB_KEY, id);
+        MDC.put(TASK_KEY, task);
+        try {
+            if (registry.isNoop()) {
+                return handler.call();
+            }
+            return observation(name, "process", queue, receiving(job.event()))
+                    .lowCardinalityKeyValue(TASK_TAG, task)
+                    .highCardinalityKeyValue("messaging.message.id", id)
+                    .<@Nullable Object, Exception>observeChecked(handler::call);
+        } finally {
+            MDC.remove(JOB_KEY);
+            MDC.remove(TASK_KEY);
+        }
+    }
+
+    private static ReceiverContext<Event> receiving(Event event) {
+        var context = new ReceiverContext<Event>((carrier, name) -> EventHeaders.last(event, name));
+        context.setCarrier(event);
+        context.setRemoteServiceName("keptlog");
+        return context;
+    }
+
     /** Lets another thread continue the current observation. */
     Runnable continuing(Runnable task) {
         Observation current = registry.getCurrentObservation();
@@ -63,12 +128,8 @@ final class Observations {
     }
 
     EventHandler observed(ListenerEndpoint listener, EventHandler handler) {
-        return event -> {
-            var context = new ReceiverContext<Event>((carrier, name) -> EventHeaders.last(event, name));
-            context.setCarrier(event);
-            context.setRemoteServiceName("keptlog");
-            processing(listener, event, context).<Exception>observeChecked(() -> handler.handle(event));
-        };
+        return event ->
+                processing(listener, event, receiving(event)).<Exception>observeChecked(() -> handler.handle(event));
     }
 
     /** A batch has many senders, so it begins a trace of its own. */

@@ -26,6 +26,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopProxyUtils;
@@ -35,7 +36,7 @@ import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.messaging.Message;
 import org.springframework.validation.annotation.ValidationAnnotationUtils;
 
-/** Checks the values for one listener method with Bean Validation. The class needs that library, which is optional. */
+/** Checks the values for the method of one listener or task with Bean Validation. The class needs that library, which is optional. */
 final class ParameterValidator {
     private final Validator validator;
     private final Object target;
@@ -69,7 +70,7 @@ final class ParameterValidator {
             Object bean,
             Method method,
             MethodParameter[] parameters,
-            List<ListenerParameter> values,
+            IntPredicate isPayload,
             boolean isBatch,
             BeanFactory beans) {
         Map<Integer, Class<?>[]> groups = new HashMap<>();
@@ -80,7 +81,7 @@ final class ParameterValidator {
                 if (isConstraint(annotation)) {
                     // A payload is never null unless its parameter allows that, so this one needs no library.
                     hasConstraints |= !(annotation instanceof NotNull
-                            && values.get(i).payloadType() != null
+                            && isPayload.test(i)
                             && parameters[i].hasParameterAnnotation(NotNull.class));
                 } else if (hints != null) {
                     groups.putIfAbsent(

@@ -131,7 +131,7 @@ final class PayloadConverter {
                         e);
             }
             String reason = "The payload cannot be read as " + type.getTypeName() + ": " + rootMessage(e);
-            throw hasUnknownName(e) ? new UnknownEventException(reason) : new RejectException(reason, e);
+            throw hasUnknownName(e) ? new UnknownEventException(reason, e) : new RejectException(reason, e);
         }
     }
 

@@ -8,8 +8,14 @@ import static org.mockito.Mockito.when;
 import io.keptlog.client.KeptlogClient;
 import java.net.URI;
 import java.util.Map;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
+import org.mockito.Answers;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.service.connection.ConnectionDetailsFactories;
+import org.springframework.boot.docker.compose.core.ImageReference;
+import org.springframework.boot.docker.compose.core.RunningService;
+import org.springframework.boot.docker.compose.service.connection.DockerComposeConnectionSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.testcontainers.service.connection.ServiceConnection;
 import org.springframework.boot.testcontainers.service.connection.ServiceConnectionAutoConfiguration;
@@ -54,6 +60,39 @@ class ConnectionTest extends WithServer {
                 .run(context -> assertThat(
                                 context.getBean(KeptlogClient.class).admin().streams())
                         .contains("shop"));
+    }
+
+    @Test
+    void aServiceOfDockerComposeReplacesTheProperties() {
+        URI url = URI.create(environment.getRequiredProperty("keptlog.client.url"));
+        RunningService service = mock(Answers.RETURNS_DEEP_STUBS);
+        when(service.image()).thenReturn(ImageReference.of("keptlog:latest"));
+        when(service.labels()).thenReturn(Map.of());
+        when(service.host()).thenReturn(url.getHost());
+        when(service.ports().getTcp(3000)).thenReturn(url.getPort());
+        when(service.env())
+                .thenReturn(Map.of(
+                        "KEPTLOG_ROOT_USERNAME",
+                        environment.getRequiredProperty("keptlog.client.username"),
+                        "KEPTLOG_ROOT_PASSWORD",
+                        environment.getRequiredProperty("keptlog.client.password")));
+        DockerComposeConnectionSource source = mock();
+        when(source.getRunningService()).thenReturn(service);
+        var details = (KeptlogConnectionDetails) new ConnectionDetailsFactories(null)
+                .getConnectionDetails(source, true)
+                .get(KeptlogConnectionDetails.class);
+
+        application()
+                .withBean(KeptlogConnectionDetails.class, () -> Objects.requireNonNull(details))
+                .withPropertyValues("keptlog.client.url=not a url", "keptlog.client.password=other")
+                .run(context -> assertThat(
+                                context.getBean(KeptlogClient.class).admin().streams())
+                        .contains("shop"));
+
+        when(service.env()).thenReturn(Map.of());
+        assertThat(details)
+                .extracting(KeptlogConnectionDetails::getUsername, KeptlogConnectionDetails::getPassword)
+                .containsOnlyNulls();
     }
 
     @Test

@@ -143,10 +143,9 @@ class DeploymentsTest extends WithTopic {
 
         assertThat(jobs(Job.State.DEAD)).isEmpty();
         assertThat(seen).containsExactly(new Notify(1, 2, true, Channel.MAIL, new Card()));
-        assertThat(jobs(Job.State.RETRYING))
-                .hasSize(6)
-                .extracting(Job::reason)
-                .anyMatch(reason -> String.valueOf(reason).contains("No listener takes the type Remind."));
+        assertThat(jobs(Job.State.RETRYING)).hasSize(6).extracting(Job::reason).anyMatch(reason -> String.valueOf(
+                        reason)
+                .contains("No listener takes the type Remind."));
     }
 
     @Test

@@ -186,8 +186,16 @@ class KeptlogAutoConfigurationTest {
     }
 
     @Test
+    void withoutCredentialsTheClientSendsNoneAsKeptlogDevAllows() {
+        withVariables(Map.of("KEPTLOG_CLIENT_URL", url, "KEPTLOG_CLIENT_CA_FILE", certificate.toString()))
+                .run(context -> context.getBean(KeptlogClient.class).admin().ping());
+
+        assertThat(REQUESTS).containsExactly("null ");
+    }
+
+    @Test
     void aWrongSettingIsNamed() {
-        assertFails(withVariables(Map.of("KEPTLOG_CLIENT_URL", url)), "keptlog.client.password");
+        assertFails(withVariables(Map.of("KEPTLOG_CLIENT_USERNAME", "ada")), "keptlog.client.password");
         assertFails(withToken().withPropertyValues("keptlog.client.ca-file=missing.pem"), "keptlog.client.ca-file");
         assertFails(
                 withToken().withPropertyValues("keptlog.client.producer.buffer-size=5GB"),
@@ -206,7 +214,12 @@ class KeptlogAutoConfigurationTest {
     @Test
     void thePropertiesHaveMetadata() throws Exception {
         assertThat(new ClassPathResource("META-INF/spring-configuration-metadata.json").getContentAsString(UTF_8))
-                .contains("keptlog.client.producer.max-block", "Time to wait for one response.");
+                .contains("keptlog.client.producer.max-block", "Time to wait for one response.")
+                .contains("keptlog.client.queues", "keptlog.client.worker.concurrency");
+        assertThat(new ClassPathResource(
+                                "META-INF/spring/configuration-metadata/io.keptlog.spring.QueueProperties.json")
+                        .getContentAsString(UTF_8))
+                .contains("rate-limit-per-key", "Time for which a result is kept.");
     }
 
     static class TwoPayloads {

@@ -107,8 +107,7 @@ class ListenersTest extends WithTopic {
             template.send("shop", topic, payload).join();
         }
 
-        with(new Lone())
-                .run(context -> assertThat(take(seen, 2)).containsExactly(new Placed(1), new Placed(5)));
+        with(new Lone()).run(context -> assertThat(take(seen, 2)).containsExactly(new Placed(1), new Placed(5)));
 
         assertThat(client.admin().jobs("shop", topic, "g", JobFilter.in(Job.State.RETRYING)))
                 .extracting(Job::reason)

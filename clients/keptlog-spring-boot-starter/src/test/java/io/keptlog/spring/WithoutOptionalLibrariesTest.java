@@ -5,8 +5,11 @@ import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.client.Event;
+import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.Task;
 import java.io.File;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -28,11 +31,19 @@ class WithoutOptionalLibrariesTest extends WithServer {
         @KeptlogListener(stream = "shop", topic = "plain", group = "g")
         void on(String text, @Header(required = false) String tenant) {}
 
+        record Ping() implements Task<String> {}
+
+        @KeptlogTask
+        String ping(Ping task) {
+            return "two";
+        }
+
         public static void main(String[] args) {
             try (var context = SpringApplication.run(Plain.class, args)) {
+                String result = context.getBean(Jobs.class).send(new Ping()).result(Duration.ofMinutes(1));
                 KeptlogTemplate template = context.getBean(KeptlogTemplate.class);
                 template.send("shop", "plain", "one").join();
-                template.sendAfterCommit("shop", "plain", "two").join();
+                template.sendAfterCommit("shop", "plain", result).join();
             }
         }
     }
@@ -45,7 +56,7 @@ class WithoutOptionalLibrariesTest extends WithServer {
                         entry -> !new File(entry)
                                 .getName()
                                 .matches(
-                                        ".*(spring-tx|modulith|jdbc|-sql|transaction|persistence|health|validat|tracing|brave|micrometer-core|testcontainers|-test).*jar"))
+                                        ".*(spring-tx|modulith|jdbc|-sql|transaction|persistence|health|validat|tracing|brave|micrometer-core|testcontainers|compose|aspectj|-test).*jar"))
                 .collect(Collectors.joining(File.pathSeparator));
         File log = directory.resolve("plain.log").toFile();
         var builder = new ProcessBuilder(

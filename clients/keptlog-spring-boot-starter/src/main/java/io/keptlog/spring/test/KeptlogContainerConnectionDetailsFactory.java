@@ -9,9 +9,10 @@ import org.springframework.boot.ssl.SslBundle;
 import org.springframework.boot.testcontainers.service.connection.ContainerConnectionDetailsFactory;
 import org.springframework.boot.testcontainers.service.connection.ContainerConnectionSource;
 import org.springframework.util.Assert;
+import org.springframework.util.ObjectUtils;
 import org.testcontainers.containers.Container;
 
-/** Connects to a container with {@code @ServiceConnection} whose image or connection is named {@code keptlog}, as its root user. */
+/** Connects to a container with {@code @ServiceConnection} whose image or connection is named {@code keptlog}, as its root user. {@code keptlog dev} needs no credentials. */
 final class KeptlogContainerConnectionDetailsFactory
         extends ContainerConnectionDetailsFactory<Container<?>, KeptlogConnectionDetails> {
     KeptlogContainerConnectionDetailsFactory() {
@@ -38,12 +39,12 @@ final class KeptlogContainerConnectionDetailsFactory
         }
 
         @Override
-        public String getUsername() {
+        public @Nullable String getUsername() {
             return variable("ROOT_USERNAME");
         }
 
         @Override
-        public String getPassword() {
+        public @Nullable String getPassword() {
             return variable("ROOT_PASSWORD");
         }
 
@@ -52,12 +53,12 @@ final class KeptlogContainerConnectionDetailsFactory
             return super.getSslBundle();
         }
 
-        private String variable(String name) {
+        private @Nullable String variable(String name) {
             Map<String, String> variables = getContainer().getEnvMap();
             String value = variables.getOrDefault("KEPTLOG_" + name, variables.get("IGGY_" + name));
             Assert.state(
-                    value != null,
-                    "Give Keptlog's container the variables KEPTLOG_ROOT_USERNAME and KEPTLOG_ROOT_PASSWORD.");
+                    value != null || ObjectUtils.containsElement(getContainer().getCommandParts(), "dev"),
+                    "Give Keptlog's container the command dev, or the variables KEPTLOG_ROOT_USERNAME and KEPTLOG_ROOT_PASSWORD.");
             return value;
         }
     }

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.keptlog.spring;
+
+import io.keptlog.client.KeptlogException;
+import io.keptlog.client.tasks.Drain;
+import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.TaskWorker;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.core.NestedExceptionUtils;
+import org.springframework.core.task.VirtualThreadTaskExecutor;
+import org.springframework.util.Assert;
+
+/**
+ * Starts and stops the worker of tasks with the application. If the server refuses the worker at the start, the application's start fails. A worker
+ * that ends later, as when its user has lost its permissions, is started again.
+ */
+final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, SmartLifecycle {
+    private static final Log LOG = LogFactory.getLog(TaskContainer.class);
+    private static final long BACKOFF_MAX_SECONDS = 30;
+
+    private final TaskWorker.Builder settings;
+    private final TaskRegistrar registrar;
+    private final KeptlogClientProperties properties;
+    private final ListenerRegistry listeners;
+    private volatile boolean hasWork;
+    private volatile @Nullable TaskWorker worker;
+    private volatile CompletableFuture<Boolean> stop = CompletableFuture.completedFuture(true);
+    private volatile CompletableFuture<Void> ended = CompletableFuture.allOf();
+
+    TaskContainer(
+            AnnotatedBeans beans,
+            Jobs jobs,
+            Observations observations,
+            KeptlogClientProperties properties,
+            ListenerRegistry listeners,
+            boolean hasVirtualThreads) {
+        this.properties = properties;
+        this.listeners = listeners;
+        settings = TaskWorker.builder(jobs)
+                .concurrency(properties.worker().concurrency())
+                .shutdownTimeout(properties.shutdownTimeout());
+        if (hasVirtualThreads) {
+            settings.threadFactory(new VirtualThreadTaskExecutor("keptlog-task-").getVirtualThreadFactory());
+        }
+        registrar = new TaskRegistrar(beans, settings, observations, jobs.defaultQueue());
+    }
+
+    @Override
+    public void afterSingletonsInstantiated() {
+        Set<String> withMethods = registrar.register();
+        hasWork = !withMethods.isEmpty();
+        Set<String> only = properties.worker().queues();
+        Set<String> queues = only.isEmpty() ? withMethods : only;
+        settings.only(queues);
+        properties.queues().forEach((name, queue) -> {
+            Integer concurrency = queue.concurrency();
+            if (concurrency != null && queues.contains(name)) {
+                settings.concurrency(name, concurrency);
+            } else if (concurrency != null) {
+                LOG.warn("keptlog.client.queues." + name + ".concurrency has no effect, because this instance"
+                        + " works only on the queues " + queues + ".");
+            }
+        });
+    }
+
+    @Override
+    public synchronized void start() {
+        if (isRunning()) {
+            return;
+        }
+        var signal = new CompletableFuture<Boolean>();
+        if (hasWork) {
+            TaskWorker first = settings.start();
+            awaitDeclaration(first);
+            worker = first;
+            ended = CompletableFuture.runAsync(() -> supervise(first, signal), task -> Thread.ofPlatform()
+                    .daemon(false)
+                    .name("keptlog-tasks")
+                    .start(task));
+        }
+        stop = signal;
+    }
+
+    /** A server that is away must not hold up the application's start for long. */
+    private static void awaitDeclaration(TaskWorker first) {
+        try {
+            first.started()
+                    .completeOnTimeout(null, ListenerRegistry.READY_WAIT_SECONDS, TimeUnit.SECONDS)
+                    .join();
+        } catch (CompletionException e) {
+            first.close();
+            Throwable why = e.getCause() instanceof KeptlogException refusal ? refusal : e;
+            throw new IllegalStateException("Keptlog refuses the worker of tasks. " + why.getMessage(), why);
+        }
+    }
+
+    private void supervise(TaskWorker first, CompletableFuture<Boolean> signal) {
+        long pauseSeconds = 1;
+        for (TaskWorker current = first; ; current = settings.start()) {
+            worker = current;
+            try (TaskWorker running = current) {
+                CompletableFuture.anyOf(signal, running.termination()).join();
+                // The application or its client is closing.
+                return;
+            } catch (CompletionException e) {
+                boolean hadStarted = current.started().state() == Future.State.SUCCESS;
+                pauseSeconds = hadStarted ? 1 : Math.min(BACKOFF_MAX_SECONDS, 2 * pauseSeconds);
+                LOG.error("The worker of tasks has stopped, and will start again: "
+                        + NestedExceptionUtils.getMostSpecificCause(e).getMessage());
+            }
+            if (!ListenerContainer.awaitRetry(signal, pauseSeconds)) {
+                return;
+            }
+        }
+    }
+
+    /** Returns the queues whose jobs this instance cannot run now, each with the reason. */
+    Map<String, String> problems() {
+        Map<String, String> problems = new TreeMap<>();
+        TaskWorker current = worker;
+        if (current != null) {
+            current.problems().forEach((queue, why) -> problems.put(queue, String.valueOf(why.getMessage())));
+        }
+        return problems;
+    }
+
+    @Override
+    public void drain(Drain... also) {
+        Assert.state(
+                !isRunning(),
+                "The worker is running, and would take some of the jobs. Give the test the property keptlog.client.worker.auto-startup=false.");
+        if (hasWork) {
+            settings.drain(also);
+        }
+    }
+
+    /** Blocks, so that Spring's timeout for a phase cannot destroy beans under a running task. */
+    @Override
+    public synchronized void stop() {
+        stop.complete(true);
+        ended.join();
+        worker = null;
+    }
+
+    /** The application is stopping. Its listeners stop meanwhile, so that they share one shutdown timeout with the tasks. */
+    @Override
+    public void stop(Runnable callback) {
+        stop.complete(true);
+        listeners.stop();
+        stop();
+        callback.run();
+    }
+
+    @Override
+    public boolean isRunning() {
+        return !stop.isDone();
+    }
+
+    @Override
+    public boolean isAutoStartup() {
+        return properties.worker().autoStartup();
+    }
+
+    @Override
+    public int getPhase() {
+        return ListenerRegistry.PHASE + 1;
+    }
+}
