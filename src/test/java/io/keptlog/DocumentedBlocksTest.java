@@ -91,6 +91,7 @@ new Line("docs/python.md", "python3 -m venv", "checks/python.sh", ""),
             new Line("docs/python.md", "keptlog dev", "clients/python/tests/test_guide.py", "on a free port"),
             new Line("docs/python.md", "python ", "clients/python/tests/test_guide.py", ""),
             new Line("docs/python.md", "uvicorn ", "examples/python/test_app.py", "through FastAPI's test client"),
+            new Line("docs/spring.md", "bin/keptlog dev", "checks/starter.py", "on a free port"),
             new Line(
                     "docs/spring.md",
                     "mvn -Pclients -DskipTests install",
