@@ -7,6 +7,7 @@ import io.keptlog.client.KeptlogException;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +15,7 @@ import org.springframework.boot.health.contributor.AbstractHealthIndicator;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.Status;
 
-/** Up if a server answers and accepts the credentials, no listener or queue has been refused, no listener's group has paused itself, and no publication is overdue. */
+/** Up if a server answers and accepts the credentials, no listener or queue has been refused, none of their groups has paused itself, and no publication is overdue. */
 final class KeptlogHealthIndicator extends AbstractHealthIndicator {
     private static final Log LOG = LogFactory.getLog(KeptlogHealthIndicator.class);
 
@@ -40,9 +41,8 @@ final class KeptlogHealthIndicator extends AbstractHealthIndicator {
         admin.ping();
         Map<String, String> refused = listeners.refused();
         Map<String, String> paused = new TreeMap<>();
-        for (GroupName group : listeners.groups()) {
-            pauseReason(group).ifPresent(reason -> paused.put(group.toString(), reason));
-        }
+        Stream.concat(listeners.groups().stream(), tasks.groups().stream())
+                .forEach(group -> pauseReason(group).ifPresent(reason -> paused.put(group.toString(), reason)));
         Map<String, String> queues = tasks.problems();
         boolean isUp =
                 refused.isEmpty() && queues.isEmpty() && paused.isEmpty() && (backlog == null || backlog.isHealthy());

@@ -5,6 +5,7 @@ import io.keptlog.client.KeptlogException;
 import io.keptlog.client.tasks.Drain;
 import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.TaskWorker;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -33,6 +34,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
     private final TaskRegistrar registrar;
     private final KeptlogClientProperties properties;
     private final ListenerRegistry listeners;
+    private final String stream;
     private volatile boolean hasWork;
     private volatile @Nullable TaskWorker worker;
     private volatile CompletableFuture<Boolean> stop = CompletableFuture.completedFuture(true);
@@ -47,6 +49,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
             boolean hasVirtualThreads) {
         this.properties = properties;
         this.listeners = listeners;
+        stream = jobs.stream();
         settings = TaskWorker.builder(jobs)
                 .concurrency(properties.worker().concurrency())
                 .shutdownTimeout(properties.shutdownTimeout());
@@ -133,6 +136,16 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
             current.problems().forEach((queue, why) -> problems.put(queue, String.valueOf(why.getMessage())));
         }
         return problems;
+    }
+
+    /** Returns the groups that the running worker's queues have if a library or a file has created them. */
+    List<GroupName> groups() {
+        TaskWorker current = worker;
+        return current == null
+                ? List.of()
+                : current.queues().stream()
+                        .map(queue -> new GroupName(stream, queue, queue))
+                        .toList();
     }
 
     @Override

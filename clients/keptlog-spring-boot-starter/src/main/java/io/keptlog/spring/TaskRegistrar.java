@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import io.keptlog.client.tasks.Schedule;
 import io.keptlog.client.tasks.Task;
+import io.keptlog.client.tasks.TaskHandler;
 import io.keptlog.client.tasks.TaskOptions;
 import io.keptlog.client.tasks.TaskType;
 import io.keptlog.client.tasks.TaskWorker;
@@ -56,10 +57,14 @@ final class TaskRegistrar {
     private void addTask(AnnotatedBeans.Found<KeptlogTask> found) {
         // TaskMethod checks that the method returns the task's type of result.
         @SuppressWarnings("unchecked")
-        Class<Task<Object>> task = (Class<Task<Object>>) TaskMethod.taskOf(found);
+        var task = (Class<Task<@Nullable Object>>) TaskMethod.taskOf(found);
         String queue = TaskType.of(task).queueOr(defaultQueue);
         TaskMethod method = TaskMethod.handler(found, task, annotated.beans());
-        worker.task(task, (payload, job) -> observations.task(queue, job, () -> method.call(payload, job)), options -> {
+        // NullAway does not follow the type argument that allows a null result.
+        @SuppressWarnings("NullAway")
+        TaskHandler<Task<@Nullable Object>, @Nullable Object> handler =
+                (payload, job) -> observations.task(queue, job, () -> method.call(payload, job));
+        worker.task(task, handler, options -> {
             options.afterFailures(found.annotation().afterFailures());
             options.ignores(found.annotation().ignores());
             setRetries(options, found, queue, task);

@@ -160,7 +160,7 @@ class DeploymentsTest extends WithTopic {
         });
     }
 
-    class Batches {
+    static class Batches {
         @KeptlogListener(stream = "shop", topic = "${topic}", group = "g", batch = "true")
         void remind(List<Remind> jobs) {}
 
@@ -170,7 +170,7 @@ class DeploymentsTest extends WithTopic {
         }
     }
 
-    class Broadcasts {
+    static class Broadcasts {
         @KeptlogListener(stream = "shop", topic = "${topic}", broadcast = "true", start = "first")
         void remind(Remind job) {}
 

@@ -321,6 +321,20 @@ class TasksTest extends WithServer {
         });
     }
 
+    @Test
+    void healthShowsAQueueThatHasPausedItself() {
+        with(new Charges())
+                .withPropertyValues("keptlog.client.queues.default.pause-after=1")
+                .run(context -> {
+                    context.getBean(Jobs.class).send(new Charge(1, false));
+
+                    await().atMost(PATIENCE).untilAsserted(() -> assertThat(
+                                    context.getBean(HealthIndicator.class).health())
+                            .asString()
+                            .contains("DOWN", "pausedGroups", stream + "/default"));
+                });
+    }
+
     record Wait() implements Task<Void> {}
 
     class Waiting {
