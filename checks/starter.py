@@ -3,7 +3,7 @@
 """Uses the Spring Boot starter as a new project would.
 
   checks/starter.py            installs the server's jar and the libraries into the local Maven repository, with their tests, and then:
-  checks/starter.py project    builds and tests a copy of examples/spring outside the checkout, and runs it twice
+  checks/starter.py project    runs the first program of docs/spring.md, then builds and tests a copy of examples/spring outside the checkout, and runs it twice
   checks/starter.py quick      only builds the libraries and runs their tests, without Javadoc; it installs nothing
 
 The service keeps its orders in PostgreSQL. While they flow, one run kills the server, and the service between its commits and their sends; the other
@@ -121,7 +121,7 @@ def stored(url: str) -> list[tuple[str, int]]:
         require(not page["gaps"], f"The topic has gaps: {page['gaps']}")
         if not page["events"]:
             return events
-        events += [(event["headers"]["keptlog-type"], event["data"]["id"]) for event in page["events"]]
+        events += [(event["headers"]["keptlog-task"], event["data"]["id"]) for event in page["events"]]
         cursor = "&cursor=" + page["cursor"]
 
 
@@ -130,8 +130,8 @@ def reminders(url: str) -> set[int]:
     orders: set[int] = set()
     cursor = ""
     while True:
-        page = get(f"{url}/streams/shop/topics/reminders/consumer-groups/mail/jobs?state=scheduled&limit=100{cursor}")
-        orders |= {int(job["key"]) for job in page["jobs"]}
+        page = get(f"{url}/streams/tasks/topics/orders/consumer-groups/orders/jobs?state=scheduled&limit=100{cursor}")
+        orders |= {int(job["job_options"]["replace"].removeprefix("order-")) for job in page["jobs"]}
         if not page.get("cursor"):
             return orders
         cursor = "&cursor=" + urllib.parse.quote(page["cursor"])
@@ -258,6 +258,24 @@ def use_spring_boot_3(outside: Path, url: str) -> None:
         require(service.find("^keptlog-spring-boot-starter needs Spring Boot 4"), f"The starter does not say what it needs in {service.log}.")
 
 
+def run_the_first_job_of_the_guide(outside: Path) -> None:
+    """Builds the guide's first program with the guide's dependency alone, and runs it beside keptlog dev."""
+    guide = (TOP / "docs/spring.md").read_text()
+    dependency, source = re.findall(r"`(<dependency>.*?)`", guide)[0], re.findall(r"```java\n(.*?)```", guide, re.DOTALL)[0]
+    project = outside / "first"
+    (project / "src/main/java/demo").mkdir(parents=True)
+    (project / "src/main/java/demo/First.java").write_text(source)
+    pom = (TOP / "examples/spring/pom.xml").read_text().replace(">orders<", ">first<")
+    (project / "pom.xml").write_text(re.sub(r"<dependency>.*</dependency>", dependency, pom, flags=re.DOTALL))
+    maven(project, "package")
+    port = free_port(29_000)
+    with keptlog(outside / "dev.log", "dev", f"--port={port}") as server:
+        server.wait("keptlog dev", lambda: server.find("^The console is at"))
+        command = [JAVA, *QUICK, "-jar", str(project / "target/first-1.jar")]
+        with Program(command, outside / "first.log", {"KEPTLOG_CLIENT_URL": f"http://127.0.0.1:{port}"}) as application:
+            application.wait("the job's result", lambda: application.find("^5$"))
+
+
 def kill_the_server_and_the_service(project: Path, databases: Database) -> None:
     port = free_port(31_000)
     url = f"http://127.0.0.1:{port}"
@@ -316,6 +334,7 @@ def main() -> None:
         maven(TOP / "clients", "install")
     outside = Path(tempfile.mkdtemp(prefix="keptlog-starter-"))
     print(f"Working in {outside}", flush=True)
+    run_the_first_job_of_the_guide(outside)
     project = Path(shutil.copytree(TOP / "examples/spring", outside / "orders", ignore=shutil.ignore_patterns("target")))
     maven(project, "package", f"-DargLine={' '.join(QUICK)}")
     began = time.monotonic()

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package shop;
 
-import io.keptlog.client.Job;
-import io.keptlog.client.JobFilter;
-import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.SendOptions;
+import io.keptlog.client.tasks.Task;
 import io.keptlog.spring.KeptlogListener;
-import io.keptlog.spring.KeptlogTemplate;
+import io.keptlog.spring.KeptlogSchedule;
+import io.keptlog.spring.KeptlogTask;
 import jakarta.validation.Valid;
 import java.time.Duration;
-import java.time.Instant;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.messaging.handler.annotation.Header;
@@ -19,17 +19,15 @@ import shop.Orders.OrderPlaced;
 /** Charges each order, and reminds of it unless it is paid in time. After a crash an event may come again, so each method is safe to repeat. */
 @Service
 class Billing {
-    record Reminder(long id) {}
+    record Remind(long id) implements Task<Void> {}
 
     private final JdbcClient database;
-    private final KeptlogTemplate keptlog;
-    private final KeptlogClient client;
+    private final Jobs jobs;
     private final Duration remindAfter;
 
-    Billing(JdbcClient database, KeptlogTemplate keptlog, KeptlogClient client, @Value("${remind-after}") Duration remindAfter) {
+    Billing(JdbcClient database, Jobs jobs, @Value("${remind-after}") Duration remindAfter) {
         this.database = database;
-        this.keptlog = keptlog;
-        this.client = client;
+        this.jobs = jobs;
         this.remindAfter = remindAfter;
     }
 
@@ -37,21 +35,26 @@ class Billing {
     @KeptlogListener(stream = "shop", topic = "customer-orders", group = "billing", concurrency = "4", lease = "5s")
     void charge(@Valid OrderPlaced order, @Header String currency) {
         database.sql("insert into charges values (?) on conflict do nothing").param(order.id()).update();
-        var reminder = keptlog.toMessage(new Reminder(order.id())).withDeliverAt(Instant.now().plus(remindAfter));
-        keptlog.send("shop", "reminders", Long.toString(order.id()), reminder).join();
+        jobs.send(new Remind(order.id()), SendOptions.delay(remindAfter).withReplace("order-" + order.id()));
         System.out.println("charged: " + order.id() + " in " + currency);
     }
 
     @KeptlogListener(stream = "shop", topic = "customer-orders", group = "billing")
     void cancelReminder(OrderPaid order) {
-        client.admin().skipJobs("shop", "reminders", "mail", JobFilter.in(Job.State.SCHEDULED).withKey(Long.toString(order.id())));
+        jobs.cancelWaiting(Remind.class, "order-" + order.id());
         System.out.println("settled: " + order.id());
     }
 
     /** A payment may come just when its reminder is due, so the database has the last word. */
-    @KeptlogListener(stream = "shop", topic = "reminders", group = "mail", lease = "5s")
-    void remind(Reminder reminder) {
+    @KeptlogTask
+    void remind(Remind reminder) {
         boolean paid = database.sql("select paid from orders where id = ?").param(reminder.id()).query(Boolean.class).single();
         System.out.println((paid ? "paid meanwhile: " : "reminded: ") + reminder.id());
+    }
+
+    /** Only one instance of the service runs this. */
+    @KeptlogSchedule(cron = "0 0 3 * * *", zone = "UTC")
+    void reportUnpaid() {
+        System.out.println("unpaid: " + database.sql("select count(*) from orders where not paid").query(Long.class).single());
     }
 }

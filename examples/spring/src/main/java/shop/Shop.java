@@ -36,11 +36,6 @@ public class Shop {
         return KeptlogTopic.of("shop", "customer-orders").withPartitions(4);
     }
 
-    @Bean
-    KeptlogTopic remindersTopic() {
-        return KeptlogTopic.of("shop", "reminders").withGroup("mail", Map.of());
-    }
-
     /** Only an application that adds headers to its events needs this bean. */
     @Bean
     static EventExternalizationConfiguration externalization() {

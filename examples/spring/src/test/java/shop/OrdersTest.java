@@ -33,7 +33,7 @@ class OrdersTest {
         assertThatThrownBy(() -> orders.place(1, 11)).isInstanceOf(DataIntegrityViolationException.class);
         orders.place(1, 3);
 
-        verify(billing, timeout(60_000)).remind(new Billing.Reminder(1));
+        verify(billing, timeout(60_000)).remind(new Billing.Remind(1));
         verify(billing, never()).charge(new Orders.OrderPlaced(1, 11), "EUR");
         verify(billing).charge(new Orders.OrderPlaced(1, 3), "EUR");
     }
