@@ -7,7 +7,7 @@ import { Delivery } from "./delivery.js";
 import { type CrashRisk, crashRiskOf, Isolation } from "./isolation.js";
 import { type Leased, Leases } from "./leases.js";
 import type { FromKeeper, Interruption, Jobs, KeeperSettings, PoolSettings, QueueTasks } from "./messages.js";
-import { Outbox } from "./outbox.js";
+import { OutcomeRing } from "./outcome-ring.js";
 import { failed, goesBack, type Outcome, putOff, type Release, UNSTARTED } from "./outcome.js";
 import { HOLD_TIME } from "./prefetch.js";
 import { type Ended, Source } from "./source.js";
@@ -83,14 +83,14 @@ interface Job extends Ended, Leased {
  * 2. `#receive` leases the jobs of the reply, and gives back those that must not run here now.
  * 3. `#handOver` passes the others to the main thread, whose `Slots` run them.
  * 4. `#checkStarts` soon takes back the jobs that have not started, and counts the time of the others.
- * 5. `#end` gets a job's outcome from the `Outbox` and queues it for the next call, after which `#forget` drops the job.
+ * 5. `#end` gets a job's outcome from the `OutcomeRing` and queues it for the next call, after which `#forget` drops the job.
  */
 export class Dispatcher {
   readonly #settings: KeeperSettings;
   readonly #post: (message: FromKeeper) => void;
   readonly #pools: Pool[];
   readonly #queues: HeldQueue[];
-  readonly #outbox: Outbox;
+  readonly #ring: OutcomeRing;
   readonly #isolation = new Isolation();
   /** The jobs whose outcomes the server does not have yet, by their numbers, oldest first. */
   readonly #jobs = new Map<number, Job>();
@@ -101,15 +101,15 @@ export class Dispatcher {
   #isStalled = false;
   /** The number of the next job at the time when a drain last began to look through all queues. */
   #roundBeganAt = 0;
-  /** Reads the outbox while jobs run, because a main thread that is blocked sends no reminder. */
-  #outboxTimer: NodeJS.Timeout | undefined;
+  /** Reads the ring while jobs run, because a main thread that is blocked sends no reminder. */
+  #ringTimer: NodeJS.Timeout | undefined;
   #isScheduled = false;
   #state: "working" | "stopping" | "stopped" = "working";
 
   constructor(settings: KeeperSettings, transports: readonly Transport[], post: (message: FromKeeper) => void) {
     this.#settings = settings;
     this.#post = post;
-    this.#outbox = new Outbox(settings.outbox);
+    this.#ring = new OutcomeRing(settings.ring);
     const pools = new Map<PoolSettings, Pool>();
     this.#queues = settings.queues.map((own, index) => {
       const { concurrency } = own.pool;
@@ -288,12 +288,12 @@ export class Dispatcher {
     this.#post(arrival.message);
     clearTimeout(arrival.timer);
     arrival.timer = setTimeout(() => this.#checkStarts(arrival), HOLD_TIME);
-    this.#outboxTimer ??= setInterval(() => this.readOutbox(), HOLD_TIME);
+    this.#ringTimer ??= setInterval(() => this.readRing(), HOLD_TIME);
   }
 
   /** A job can get up to `HOLD_TIME` more than its time limit, and in return a short one needs no timer. */
   #checkStarts({ jobs }: Arrival): void {
-    this.readOutbox();
+    this.readRing();
     for (const job of jobs) {
       if (job.hasEnded || job.timer !== undefined) continue;
       if (!this.#takeBack(job)) {
@@ -325,7 +325,7 @@ export class Dispatcher {
 
   /** Tells the handler to stop. The job keeps its lease while the handler runs, so that limits and order still hold. */
   #timeIsUp(job: Job): void {
-    this.readOutbox();
+    this.readRing();
     if (job.hasEnded) return;
     const { arrival, delivery } = job;
     const reason = `The handler has passed its time limit of ${delivery.task.timeLimit} ms.`;
@@ -333,7 +333,7 @@ export class Dispatcher {
     arrival.cells.timeOut(indexOf(job));
     this.#interrupt(job, "timeLimit");
     job.timer = setTimeout(() => {
-      this.readOutbox();
+      this.readRing();
       if (job.hasEnded) return;
       const { log, settings } = arrival.queue.source;
       log.warn(
@@ -363,18 +363,18 @@ export class Dispatcher {
     this.#countTime(job);
   }
 
-  readOutbox(): void {
-    this.#outbox.read(this.#endByNumber);
+  readRing(): void {
+    this.#ring.read(this.#endByNumber);
     if (this.#jobs.size > 0) return;
-    clearInterval(this.#outboxTimer);
-    this.#outboxTimer = undefined;
+    clearInterval(this.#ringTimer);
+    this.#ringTimer = undefined;
   }
 
-  /** Takes an outcome that has come as a message. Those in the outbox are older. */
+  /** Takes an outcome that has come as a message. Those in the ring are older. */
   ended(number: number, outcome: Outcome): void {
-    this.readOutbox();
+    this.readRing();
     this.#endByNumber(number, outcome);
-    this.#outbox.detourEnded();
+    this.#ring.detourEnded();
   }
 
   readonly #endByNumber = (number: number, outcome: Outcome): void => {

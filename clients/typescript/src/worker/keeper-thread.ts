@@ -27,8 +27,8 @@ port.on("message", (message: ToKeeper) => {
   switch (message.type) {
     case "ended":
       return dispatcher.ended(message.job, message.outcome);
-    case "readOutbox":
-      return dispatcher.readOutbox();
+    case "readRing":
+      return dispatcher.readRing();
     case "progress":
       return dispatcher.progress(message.job, message.json);
     case "onDead":

@@ -6,7 +6,7 @@ import { reveal } from "../http/credentials.js";
 import type { Transport, TransportSettings } from "../http/transport.js";
 import { defaultAuthorities } from "./authorities.js";
 import type { FromKeeper, KeeperSettings, ToKeeper } from "./messages.js";
-import { Outbox } from "./outbox.js";
+import { OutcomeRing } from "./outcome-ring.js";
 import type { Outcome } from "./outcome.js";
 
 /** The build sets this to the bundled keeper-thread.ts. A file of its own would get lost in an application's bundle. */
@@ -31,9 +31,9 @@ export class Keeper {
   readonly #transports: readonly Transport[];
   readonly #thread: Thread;
   readonly #updateTimer: NodeJS.Timeout;
-  readonly #outbox: Outbox;
+  readonly #ring: OutcomeRing;
   #authorities: KeeperSettings["authorities"];
-  /** How many outcomes the outbox has got in this turn of the event loop. */
+  /** How many outcomes the ring has got in this turn of the event loop. */
   #written = 0;
 
   /** @param transports the transports of the worker's queues. The thread makes its own from their settings */
@@ -52,13 +52,13 @@ export class Keeper {
     const clients = await Promise.all(copies);
     const addresses = await rememberHosts(clients.flatMap(({ urls }) => urls));
     const authorities = defaultAuthorities(clients);
-    const outbox = new Outbox().memory;
-    return new Keeper(transports, { ...work, clients, secrets, addresses, authorities, outbox }, listener);
+    const ring = new OutcomeRing().memory;
+    return new Keeper(transports, { ...work, clients, secrets, addresses, authorities, ring }, listener);
   }
 
   private constructor(transports: readonly Transport[], settings: KeeperSettings, listener: KeeperListener) {
     this.#transports = transports;
-    this.#outbox = new Outbox(settings.outbox);
+    this.#ring = new OutcomeRing(settings.ring);
     this.#authorities = settings.authorities;
     // Without execArgv and NODE_OPTIONS, the application's loaders and instrumentation stay out of this thread.
     const env = { ...process.env, NODE_OPTIONS: "" };
@@ -78,14 +78,14 @@ export class Keeper {
   }
 
   ended(job: number, outcome: Outcome): void {
-    if (!this.#outbox.write(job, outcome)) return this.post({ type: "ended", job, outcome });
+    if (!this.#ring.write(job, outcome)) return this.post({ type: "ended", job, outcome });
     if (++this.#written === 1) setImmediate(this.#endTurn);
-    else if (this.#written % OUTCOMES_PER_WAKE_UP === 0) this.post({ type: "readOutbox" });
+    else if (this.#written % OUTCOMES_PER_WAKE_UP === 0) this.post({ type: "readRing" });
   }
 
   readonly #endTurn = (): void => {
     this.#written = 0;
-    this.post({ type: "readOutbox" });
+    this.post({ type: "readRing" });
   };
 
   async close(): Promise<void> {

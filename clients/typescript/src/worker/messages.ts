@@ -32,8 +32,8 @@ export interface KeeperSettings {
   readonly secrets: Map<number, string>;
   readonly addresses: Addresses;
   readonly authorities: readonly string[] | undefined;
-  /** The shared memory of the `Outbox`. */
-  readonly outbox: SharedArrayBuffer;
+  /** The shared memory of the `OutcomeRing`. */
+  readonly ring: SharedArrayBuffer;
   /** The queue with the highest priority comes first. */
   readonly queues: readonly QueueSettings[];
   /** How many milliseconds a handler has to end after its time limit, before its job is given up. */
@@ -48,7 +48,7 @@ export type ToKeeper =
   | { type: "progress"; job: number; json: string }
   | { type: "onDead"; job: number; outcome: Release }
   | { type: "ended"; job: number; outcome: Outcome }
-  | { type: "readOutbox" }
+  | { type: "readRing" }
   | { type: "pong" }
   | { type: "secret"; client: number; secret: string }
   | { type: "authorities"; authorities: KeeperSettings["authorities"] }

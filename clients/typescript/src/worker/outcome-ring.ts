@@ -23,7 +23,7 @@ const RESULT_AT = 9;
  * Failures and long results still go as messages. No later outcome enters the ring until the keeper has that message,
  * so all outcomes keep their order.
  */
-export class Outbox {
+export class OutcomeRing {
   readonly #counters: Int32Array;
   readonly #entries: Buffer;
 
