@@ -7,7 +7,7 @@
 #   checks/typescript.sh kills [OPTION…]   runs checks/task_kills.py with its sender and its worker
 #   checks/typescript.sh install           only installs the tools, in clients/typescript/node_modules
 #
-# Needs Node.js 26 or later with npm, and openssl. The server is bin/keptlog, unless KEPTLOG_TEST_COMMAND names another launcher.
+# Needs Node.js 26 or later with npm, openssl and PostgreSQL's programs. The server is bin/keptlog, unless KEPTLOG_TEST_COMMAND names another launcher.
 # The test of both languages needs "checks/python.sh install", or a Python with Keptlog's library in TEST_PYTHON.
 set -euo pipefail
 cd "$(dirname "$0")/.."

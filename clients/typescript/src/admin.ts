@@ -2,6 +2,9 @@
 // The calls for an application's admin page. Each needs only the permission manage_jobs.
 import { lookUp } from "./job.js";
 import { checkName, checkOptions } from "./options.js";
+import { writeCancelName } from "./outbox/calls.js";
+import { throughOutbox } from "./outbox/writer.js";
+import type { TransactionOptions } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { dateOf, type JobState, type JobStatus, statusOf } from "./status.js";
 import type { WireGroup, WireJob, WireWorker } from "./wire.js";
@@ -141,8 +144,17 @@ async function matching(queue: RemoteQueue, ids: JobSelection["ids"], filter: Jo
     .map(({ partition_id, offset, message_id: id }) => ({ partition_id, offset, id }));
 }
 
-/** @internal */
-export async function cancelWaiting(queue: RemoteQueue, task: string, name: string): Promise<number> {
+/** @internal Returns the number of the jobs, or undefined if the call has joined a transaction. */
+export function cancelWaiting(
+  queue: RemoteQueue,
+  task: string,
+  name: string,
+  { transaction }: TransactionOptions,
+): Promise<number | undefined> {
   const path = ({ groupPath }: { groupPath: string }): string => `${groupPath}/jobs/cancel-waiting`;
-  return (await queue.call<{ count: number }>("POST", path, { task, name })).count;
+  return throughOutbox(queue, transaction, async (write) => {
+    const written = write && (await writeCancelName(queue, write, task, name));
+    if (written !== undefined) return written.behind?.filter(({ kind }) => kind === "job" || kind === "replace").length;
+    return (await queue.call<{ count: number }>("POST", path, { task, name })).count;
+  });
 }

@@ -63,6 +63,8 @@ export class Client {
   readonly retryTimeout: number;
   /** @internal In milliseconds. */
   readonly readTimeout: number;
+  /** @internal */
+  readonly log = new Log((message) => (this.#options.logger ?? console).warn(`Keptlog: ${message}`));
   readonly #options: ClientOptions;
   #transport: Transport | undefined;
 
@@ -78,7 +80,7 @@ export class Client {
 
   /** @internal */
   get transport(): Transport {
-    const { url, actAs, caFile, logger = console } = this.#options;
+    const { url, actAs, caFile } = this.#options;
     return (this.#transport ??= new Transport(
       {
         urls: urlsOf(url ?? variable("URL") ?? "http://127.0.0.1:3000"),
@@ -88,7 +90,7 @@ export class Client {
         userAgent: userAgent(),
         readTimeout: this.readTimeout,
       },
-      new Log((message) => logger.warn(`Keptlog: ${message}`)),
+      this.log,
     ));
   }
 }

@@ -2,8 +2,12 @@
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
 import { KeptlogError, TimeoutError } from "./errors.js";
 import { FIRST_TRY_TIME, unanswered } from "./http/retry.js";
-import type { JobAddress, LookupKind, Question } from "./lookups.js";
+import { type JobAddress, type LookupKind, type Question, UUID } from "./lookups.js";
 import { checkOptions } from "./options.js";
+import { writeCancelJob } from "./outbox/calls.js";
+import type { Queryable } from "./outbox/database.js";
+import { throughOutbox, type Write } from "./outbox/writer.js";
+import type { TransactionOptions } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { hasEnded, type JobStatus, resultOf, statusOf } from "./status.js";
 import type { WireJob } from "./wire.js";
@@ -26,16 +30,25 @@ const TIME_IS_UP = Symbol("The time is up.");
 
 /** A handle for one job, in any process. Each of its methods asks the server, and concurrent calls share requests. */
 export class Job<Result = unknown> {
-  /** The UUID by which the handler, the commands and the console know the job. */
-  readonly id: string;
+  /**
+   * The UUID by which the handler, the commands and the console know the job. If a send with an `idempotencyKey` has
+   * joined a transaction, reading it throws until `status` or `result` has found the job on the server.
+   */
+  declare readonly id: string;
   readonly #queue: RemoteQueue;
   readonly #address: JobAddress;
 
   /** @internal */
-  constructor(queue: RemoteQueue, address: JobAddress & { readonly id: string }) {
-    this.id = address.id;
+  constructor(queue: RemoteQueue, address: JobAddress) {
+    if (address.id === undefined) Object.defineProperty(this, "id", { get: () => knownId(address.id) });
+    else this.id = address.id;
     this.#queue = queue;
     this.#address = address;
+  }
+
+  /** @internal */
+  get address(): JobAddress {
+    return this.#address;
   }
 
   /** The partition that stores the job. A handle from `queue.job(id)` knows it after its first call. */
@@ -56,7 +69,7 @@ export class Job<Result = unknown> {
    * @throws TimeoutError if the job has not ended in time
    * @throws ResultGone if the result has expired, or could not be kept
    * @throws JobNotFound
-   * @throws KeptlogError if a handler would wait for a job in one of its own worker's queues
+   * @throws KeptlogError if a handler would wait for a job in one of its own worker's queues, or the job's transaction is open
    */
   async result(options: ResultOptions = {}): Promise<Result> {
     const [job] = await awaitEnds(this.#queue, [this.#address], options);
@@ -68,24 +81,67 @@ export class Job<Result = unknown> {
    *
    * @throws JobNotFound
    */
-  status(): Promise<JobStatus<Result>> {
-    return this.#statusAfter("status");
+  async status(): Promise<JobStatus<Result>> {
+    const [job] = await statuses(this.#queue, [this.#address]);
+    return statusOf(job as WireJob, this.#address.id);
   }
 
+  /** Cancels the job when the transaction has committed. */
+  cancel(options: { transaction: Queryable }): Promise<undefined>;
   /**
    * Makes sure that the job never starts again, and aborts the signal of a handler that is running it. A job that has
    * already ended stays as it is. Cancelling the last job of a batch also cancels the batch's open jobs.
+   * Inside `queue.transaction`, it joins that transaction, and returns undefined.
    *
    * @throws JobNotFound
    */
-  cancel(): Promise<JobStatus<Result>> {
-    return this.#statusAfter("cancel");
+  cancel(options?: TransactionOptions): Promise<JobStatus<Result>>;
+  async cancel(options: TransactionOptions = {}): Promise<JobStatus<Result> | undefined> {
+    checkOptions(options, ["transaction"], "cancel");
+    return await throughOutbox(this.#queue, options.transaction, (write) =>
+      cancel<Result>(this.#queue, this.#address, write),
+    );
   }
+}
 
-  async #statusAfter(kind: LookupKind): Promise<JobStatus<Result>> {
-    const [job] = await lookUp(this.#queue, kind, [this.#address]);
-    return statusOf(job as WireJob, this.id);
-  }
+/** @internal */
+export function knownId(id: string | undefined): string {
+  if (id !== undefined) return id;
+  throw new KeptlogError(
+    "A job with an idempotencyKey has no id while it is in the outbox, because it may repeat another. " +
+      "Leave the key out to get the id at once, or await the job's result first.",
+  );
+}
+
+/** @internal Returns the job's status, or undefined if the cancellation has joined a transaction. */
+export async function cancel<Result>(
+  queue: RemoteQueue,
+  address: JobAddress,
+  write: Write | undefined,
+): Promise<JobStatus<Result> | undefined> {
+  if (address.id === undefined) await queue.outbox?.unsent.statuses(queue, [address]);
+  const id = knownId(address.id);
+  // The server would refuse a malformed id, and its row would then hold the transaction's later ones.
+  const written = write && UUID.test(id) ? await writeCancelJob(queue, write, { ...address, id }) : undefined;
+  if (written !== undefined && written.behind === undefined) return undefined;
+  const [unsent] = (written && (await queue.outbox?.unsent.statuses(queue, [address]))) ?? [];
+  if (unsent !== undefined) return statusOf({ ...unsent, state: "skipped" }, id);
+  const [job] = await lookUp(queue, "cancel", [address]);
+  return statusOf(job as WireJob, id);
+}
+
+/** @internal Returns the jobs as they are now, in the outbox or else on the server. */
+export async function statuses(queue: RemoteQueue, addresses: readonly JobAddress[]): Promise<WireJob[]> {
+  if (queue.outbox === undefined) return await lookUp(queue, "status", addresses);
+  const unsent = await queue.outbox.unsent.statuses(queue, addresses);
+  const sent = (
+    await lookUp(
+      queue,
+      "status",
+      addresses.filter((_, index) => unsent[index] === undefined),
+    )
+  ).values();
+  return unsent.map((job) => job ?? (sent.next().value as WireJob));
 }
 
 /** @internal Asks about jobs without waiting for them, and keeps trying for `timeout` milliseconds. */
@@ -109,6 +165,7 @@ export async function awaitEnds(
 ): Promise<WireJob[]> {
   const [timeout, { signal }] = [timeoutOf(options), options];
   const deadline = began + timeout;
+  if (queue.outbox !== undefined) await queue.outbox.unsent.awaitSent(queue, addresses, deadline, signal);
   const mayWait = !JobContext.worksOn(queue);
   const ask = (kind: LookupKind, grace: number, reason: () => unknown): Promise<WireJob[]> => {
     signal?.throwIfAborted();

@@ -4,13 +4,16 @@ import { Batcher } from "./http/batcher.js";
 import { isOutage, isRefusal, isTransient } from "./http/replies.js";
 import { Backoff } from "./http/retry.js";
 import { REQUEST_TIMEOUT } from "./http/server.js";
+import type { WrittenJob } from "./outbox/unsent.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import type { WireAnswer, WireJob } from "./wire.js";
 
 /** Names a job by its id, its position or both. The first answer adds the position, which is cheaper to look up. */
 export interface JobAddress {
-  readonly id: string | undefined;
+  id: string | undefined;
   position: { readonly partition: number; readonly offset: number } | undefined;
+  /** For a job that went into the outbox, its row. It is set until the handle has seen that the server has the job. */
+  unsent?: WrittenJob | undefined;
 }
 
 /** One caller's question about some jobs. */
@@ -39,7 +42,7 @@ const REQUESTS_MAX = 8;
 const ROUND_TIME = 3_000;
 /** The jobs of a wait that has brought nothing rest this long, in which those of the round's other waits join them. */
 const REST_TIME = 20;
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** Lets a queue's concurrent questions of one kind share requests, and repeats those until each job has its answer. */
 export class Lookups {

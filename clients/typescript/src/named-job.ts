@@ -3,10 +3,13 @@ import { TIMER_MAX } from "./duration.js";
 import { JobNotFound, TimeoutError } from "./errors.js";
 import { isOutage, isRefusal } from "./http/replies.js";
 import { retrying, retryingFor, type RetryPolicy } from "./http/retry.js";
-import { awaitEnds, GRACE, Job, type ResultOptions, timeoutOf } from "./job.js";
+import { awaitEnds, cancel, GRACE, knownId, type ResultOptions, timeoutOf } from "./job.js";
 import type { JobAddress } from "./lookups.js";
 import { checkName, checkOptions } from "./options.js";
-import { type SendOptions, targetOf } from "./prepared-job.js";
+import type { Queryable } from "./outbox/database.js";
+import { keyHashOf, subjectOf } from "./outbox/rows.js";
+import { throughOutbox } from "./outbox/writer.js";
+import { type SendOptions, targetOf, type TransactionOptions } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { hasEnded, type JobStatus, resultOf, statusOf } from "./status.js";
@@ -23,6 +26,8 @@ export class NamedJob<Result = unknown> {
   readonly #queue: RemoteQueue;
   readonly #query: string;
   readonly #description: string;
+  /** The subject and the hash of the key, by which the outbox knows the name. */
+  readonly #inOutbox: () => [subject: string, keyHash: string | null];
 
   /** @internal */
   constructor(home: Queue, task: string, name: string, options: NamedOptions) {
@@ -32,6 +37,7 @@ export class NamedJob<Result = unknown> {
     const { key } = options;
     if (key !== undefined) checkName(key, "key");
     this.#queue = targetOf(home, task, options).remote;
+    this.#inOutbox = () => [subjectOf(this.#queue, task, name), keyHashOf(name, key)];
     this.#query = `task=${encodeURIComponent(task)}&name=${encodeURIComponent(name)}`;
     this.#description = `job of ${task} with the name ${JSON.stringify(name)}`;
     if (key === undefined) return;
@@ -41,7 +47,7 @@ export class NamedJob<Result = unknown> {
 
   /** Works like `Job.status`. The status has the job's `id`. */
   async status(): Promise<JobStatus<Result>> {
-    return statusOf(await this.#find(this.#queue.readTimeout));
+    return statusOf((await this.#unsent()) ?? (await this.#find(this.#queue.readTimeout)));
   }
 
   /** Works like `Job.result`, for the job that has the name now. */
@@ -49,6 +55,7 @@ export class NamedJob<Result = unknown> {
     const [began, timeout] = [performance.now(), timeoutOf(options)];
     const silence = timeout + GRACE < TIMER_MAX ? AbortSignal.timeout(Math.ceil(timeout) + GRACE) : undefined;
     const signal = AbortSignal.any([options.signal, silence].filter((one) => one !== undefined));
+    await this.#queue.outbox?.unsent.awaitNamed(...this.#inOutbox(), began + timeout, options.signal);
     const found = await this.#find({ deadline: Infinity, mayPass: isOutage, signal }).catch((error: unknown) => {
       options.signal?.throwIfAborted();
       if (!silence?.aborted) throw error;
@@ -59,11 +66,27 @@ export class NamedJob<Result = unknown> {
     return resultOf(ended as WireJob) as Result;
   }
 
+  /** Finds the job that has the name now, and cancels it when the transaction has committed. */
+  cancel(options: { transaction: Queryable }): Promise<undefined>;
   /** Works like `Job.cancel`. A job that waits behind the cancelled one stays, and `task.cancelWaiting` ends that. */
-  async cancel(): Promise<JobStatus<Result>> {
-    const found = await this.#find(this.#queue.client.retryTimeout);
-    if (hasEnded(found)) return statusOf(found);
-    return new Job<Result>(this.#queue, { ...addressOf(found), id: found.message_id ?? NO_ID }).cancel();
+  cancel(options?: TransactionOptions): Promise<JobStatus<Result>>;
+  async cancel(options: TransactionOptions = {}): Promise<JobStatus<Result> | undefined> {
+    checkOptions(options, ["transaction"], "cancel");
+    const queue = this.#queue;
+    return await throughOutbox(queue, options.transaction, async (write) => {
+      const unsent = write && (await this.#unsent());
+      if (unsent !== undefined) {
+        const id = knownId(unsent.message_id === NO_ID ? undefined : unsent.message_id);
+        return await cancel<Result>(queue, { id, position: undefined }, write);
+      }
+      const found = await this.#find(queue.client.retryTimeout);
+      if (hasEnded(found)) return statusOf<Result>(found);
+      return await cancel<Result>(queue, { ...addressOf(found), id: found.message_id ?? NO_ID }, write);
+    });
+  }
+
+  #unsent(): Promise<WireJob | undefined> | undefined {
+    return this.#queue.outbox?.unsent.named(...this.#inOutbox());
   }
 
   /** @param limit a policy, or a timeout in milliseconds */

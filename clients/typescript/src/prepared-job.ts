@@ -3,10 +3,19 @@ import { type Duration, millis, type Time, timeText } from "./duration.js";
 import { InvalidInput, messageOf } from "./errors.js";
 import { toJson } from "./json.js";
 import { checkName, checkOptions } from "./options.js";
+import type { Queryable } from "./outbox/database.js";
 import type { Queue } from "./queue.js";
 import type { Schema } from "./schema.js";
 
-export interface SendOptions {
+export interface TransactionOptions {
+  /**
+   * A transaction of the outbox's database, which its caller commits. `false` makes the call at once, whatever becomes
+   * of the surrounding transaction. By default, a call joins that of `queue.transaction`.
+   */
+  transaction?: Queryable | false | undefined;
+}
+
+export interface SendOptions extends TransactionOptions {
   /**
    * The key groups jobs, such as those of a customer. Keys take turns, so that one backlog does not delay the others.
    * In a queue whose name ends in `.fifo`, the jobs of a key also run one at a time, in their order.
@@ -46,7 +55,7 @@ export interface JobMembers {
 }
 
 const NAMES = ["key", "unique", "replace", "idempotencyKey"] as const;
-const OPTIONS: (keyof SendOptions)[] = [...NAMES, "delay", "at", "expires", "headers", "queue"];
+const OPTIONS: (keyof SendOptions)[] = [...NAMES, "delay", "at", "expires", "headers", "queue", "transaction"];
 const INPUT_MAX_BYTES = 1 << 20;
 
 /** A job that is encoded but not sent. `prepare` returns it, and `sendMany` takes it. */
@@ -84,6 +93,9 @@ export function targetOf(home: Queue, task: string, { queue = home }: Pick<SendO
     throw new TypeError("queue must be a Queue, and not its name.");
   if (queue.stream !== home.stream) {
     throw new TypeError(`The task "${task}" cannot go to the queue "${queue.name}", which is in another stream.`);
+  }
+  if (home.outbox !== undefined && queue.outbox === undefined) {
+    throw new TypeError(`The task "${task}" has an outbox, so give the queue "${queue.name}" that outbox too.`);
   }
   if (queue.name !== home.name && queue.tasks.has(task) && home.tasks.has(task)) {
     throw new TypeError(`The queue "${queue.name}" has another task "${task}", which would get the job.`);

@@ -16,6 +16,9 @@ import { Job } from "./job.js";
 import type { AsJson } from "./json.js";
 import { NamedJob, type NamedOptions } from "./named-job.js";
 import { checkName, checkOptions } from "./options.js";
+import type { Queryable, TransactionClient } from "./outbox/database.js";
+import { Outbox } from "./outbox/outbox.js";
+import { Transaction } from "./outbox/transaction.js";
 import { encodeInput, PreparedJob, type SendOptions } from "./prepared-job.js";
 import { SERVER_OPTIONS, type ServerOptions, toWire, type WireOption } from "./queue-options.js";
 import { RemoteQueue } from "./remote-queue.js";
@@ -42,6 +45,8 @@ export interface QueueOptions extends ServerOptions {
   stream?: string | undefined;
   /** Default: a client that reads the `KEPTLOG_CLIENT_*` variables. */
   client?: Client | undefined;
+  /** Lets the queue's sends and cancellations join database transactions. Queues can share one. */
+  outbox?: Outbox | undefined;
 }
 
 /** A queue of jobs, and the tasks that run them. It makes no request before its first use, which creates it if needed. */
@@ -55,6 +60,8 @@ export class Queue {
   readonly hooks: AroundHook[] = [];
   /** @internal How many workers of this process have set the queue's schedules and are still running. */
   workerCount = 0;
+  /** @internal */
+  readonly outbox: Outbox | undefined;
   readonly #taskNames = new Declarations();
   readonly #scheduleNames = new Declarations();
   readonly #stream: string | undefined;
@@ -65,14 +72,19 @@ export class Queue {
   /** @param name up to 80 letters, digits, `-` and `_`. With `.fifo` at its end, the jobs of a key keep their order */
   constructor(name: string, options: QueueOptions = {}) {
     checkName(name, "A queue's name");
-    checkOptions(options, [...SERVER_OPTIONS, "stream", "client"], "A queue");
+    checkOptions(options, [...SERVER_OPTIONS, "stream", "client", "outbox"], "A queue");
     if (options.client !== undefined && !(options.client instanceof Client)) {
       throw new TypeError("client must be a Client, such as new Client({ url }).");
+    }
+    if (options.outbox !== undefined && !(options.outbox instanceof Outbox)) {
+      throw new TypeError("outbox must be an Outbox, such as new Outbox(pool).");
     }
     this.name = name;
     this.#stream = options.stream;
     this.#client = options.client;
     this.#options = toWire(options);
+    this.outbox = options.outbox;
+    this.outbox?.relay.attach(this);
   }
 
   /** Declares a task. Its input is an object, and both the input and the result travel as JSON. */
@@ -130,6 +142,7 @@ export class Queue {
     ...rest: SendArguments<Named["~types"]["input"]>
   ): PreparedJob<Named["~types"]["result"]>;
   prepare(task: string, input: unknown = {}, options: SendOptions = {}): PreparedJob {
+    if (options.transaction !== undefined) throw new TypeError("Give the transaction to sendMany, and not to prepare.");
     return new PreparedJob(this, task, encodeInput(input, task, options), options);
   }
 
@@ -148,6 +161,20 @@ export class Queue {
   ): Promise<SentJobs<Prepared["~result"], SentJob | undefined>>;
   async sendMany(jobs: Iterable<PreparedJob>, options: SendManyOptions = {}): Promise<SentJobs<unknown, unknown>> {
     return await sendMany(this.remote, jobs, options);
+  }
+
+  /**
+   * Runs a function in a transaction of the outbox's pool, which commits if the function returns, and rolls back if it
+   * throws. Its sends and cancellations join that transaction, in all queues with this outbox. A nested call is a savepoint.
+   */
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- It lets the caller name its client's type.
+  async transaction<Result, Connection extends Queryable = TransactionClient>(
+    action: (client: Connection) => Result,
+  ): Promise<Awaited<Result>> {
+    if (this.outbox === undefined) {
+      throw new TypeError(`The queue "${this.name}" has no transactions. Give it { outbox: new Outbox(pool) }.`);
+    }
+    return await Transaction.run(this.outbox.pool, action as (client: Queryable) => Result);
   }
 
   /** Returns a handle for the job with this id, without a request. `job<typeof resize>(id)` has a typed result. */
@@ -228,11 +255,16 @@ export class Queue {
   }
 
   /** @internal */
-  get remote(): RemoteQueue {
+  get client(): Client {
     // The helper for tests replaces the default client, and the queue then moves to that client's server.
-    const client = this.#client ?? defaultClient();
+    return this.#client ?? defaultClient();
+  }
+
+  /** @internal */
+  get remote(): RemoteQueue {
+    const { client } = this;
     if (this.#remote?.client !== client) {
-      this.#remote = new RemoteQueue(client, this.stream, this.name, this.#options);
+      this.#remote = new RemoteQueue(client, this.stream, this.name, this.#options, this.outbox);
     }
     return this.#remote;
   }

@@ -7,6 +7,7 @@ import type { Request } from "./http/server.js";
 import { SharedRequests } from "./http/shared-requests.js";
 import type { Transport } from "./http/transport.js";
 import { type LookupKind, Lookups } from "./lookups.js";
+import type { Outbox } from "./outbox/outbox.js";
 import type { WireOption } from "./queue-options.js";
 import type { WireQueue } from "./wire.js";
 import { JobContext } from "./worker/context.js";
@@ -39,6 +40,7 @@ export class RemoteQueue {
     readonly stream: string,
     readonly name: string,
     readonly options: readonly WireOption[],
+    readonly outbox?: Outbox,
   ) {
     if (/^\d+$/.test(stream)) {
       throw new TypeError(`"${stream}" cannot name a stream, because it would be read as an id. Add a letter to it.`);

@@ -1,16 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 import { KeptlogError, RequestFailed, SendUnconfirmed, TimeoutError } from "./errors.js";
-import { awaitEnds, Job, lookUp, type ResultOptions } from "./job.js";
+import { awaitEnds, Job, type ResultOptions, statuses } from "./job.js";
 import type { JobAddress } from "./lookups.js";
 import { checkName, checkOptions } from "./options.js";
-import { PreparedJob } from "./prepared-job.js";
+import { writeJobs } from "./outbox/calls.js";
+import { partsOf } from "./outbox/rows.js";
+import { throughOutbox } from "./outbox/writer.js";
+import { PreparedJob, type TransactionOptions } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { checkInput } from "./schema.js";
 import {
   cancelledRepeat,
   EVENTS_TYPE,
   ownHeaders,
+  partKey,
   type Post,
+  REQUEST_MAX_BYTES,
+  REQUEST_MAX_JOBS,
   type SentJob,
   sharedList,
   store,
@@ -21,7 +27,7 @@ import { tracedSend } from "./tracing.js";
 import { NO_ID } from "./wire.js";
 import { isSameQueue } from "./worker/context.js";
 
-export interface SendManyOptions {
+export interface SendManyOptions extends TransactionOptions {
   /**
    * A job that runs when all others are done. If one has failed, it becomes a dead letter without running, unless its
    * task has `afterFailures`. With it, all jobs are stored or none.
@@ -30,10 +36,6 @@ export interface SendManyOptions {
   /** Within the queue's `idempotency_window`, another call with this key and the same jobs returns the first jobs. */
   idempotencyKey?: string | undefined;
 }
-
-const REQUEST_MAX_JOBS = 5_000;
-/** A proxy often allows 1 MiB. */
-const REQUEST_MAX_BYTES = 1_000_000;
 
 /** The jobs that `sendMany` has stored. */
 export class SentJobs<Result = unknown, Last = undefined> {
@@ -66,12 +68,12 @@ export class SentJobs<Result = unknown, Last = undefined> {
       // The statuses say which jobs are late.
       if (!(error instanceof TimeoutError)) throw error;
     }
-    const found = await lookUp(this.#queue, "status", addresses);
-    return found.map((job, index) => statusOf(job, this.jobs[index]?.id));
+    const found = await statuses(this.#queue, addresses);
+    return found.map((job, index) => statusOf(job, addresses[index]?.id));
   }
 
   #addresses(): JobAddress[] {
-    return this.jobs.map(({ id, partition, offset }) => ({ id, position: { partition, offset } }));
+    return this.jobs.map((job) => job.address);
   }
 }
 
@@ -81,25 +83,31 @@ export async function sendMany(
   given: Iterable<PreparedJob>,
   options: SendManyOptions,
 ): Promise<SentJobs<unknown, SentJob | undefined>> {
-  checkOptions(options, ["last", "idempotencyKey"], "sendMany");
+  checkOptions(options, ["last", "idempotencyKey", "transaction"], "sendMany");
   const { last, idempotencyKey: key } = options;
   if (key !== undefined) checkName(key, "idempotencyKey");
   const jobs = last === undefined ? [...given] : [...given, last];
-  for (const job of jobs) {
-    check(queue, job, last === undefined && key === undefined);
-    if (job.schema !== undefined) job.listed = await checkInput(job.schema, job.data, job.members.task);
-  }
+  for (const job of jobs) check(queue, job, last === undefined && key === undefined);
   const sending = new Sending(queue, jobs);
-  await tracedSend({ queue: queue.name, count: jobs.length }, async (traceHeaders): Promise<undefined> => {
-    try {
-      if (last !== undefined) await sending.asBatch(key, traceHeaders);
-      else if (jobs.some((job) => job.idempotencyKey !== undefined)) await sending.eachAlone(traceHeaders);
-      else await sending.inParts(key, traceHeaders);
-    } catch (error) {
-      throw last === undefined && error instanceof KeptlogError ? withStored(error, sending.stored) : error;
+  let written: SentJob[] | undefined;
+  await throughOutbox(queue, options.transaction, async (write) => {
+    for (const job of jobs) {
+      if (job.schema !== undefined) job.listed = await checkInput(job.schema, job.data, job.members.task);
     }
+    await tracedSend({ queue: queue.name, count: jobs.length }, async (trace): Promise<undefined> => {
+      written =
+        write && (await writeJobs(queue, write, jobs, () => partsOf(jobs, last !== undefined, key, trace), trace));
+      if (written !== undefined) return;
+      try {
+        if (last !== undefined) await sending.asBatch(key, trace);
+        else if (jobs.some((job) => job.idempotencyKey !== undefined)) await sending.eachAlone(trace);
+        else await sending.inParts(key, trace);
+      } catch (error) {
+        throw last === undefined && error instanceof KeptlogError ? withStored(error, sending.stored) : error;
+      }
+    });
   });
-  const stored = sending.stored as SentJob[];
+  const stored = written ?? (sending.stored as SentJob[]);
   return last === undefined
     ? new SentJobs(queue, stored, last)
     : new SentJobs(queue, stored.slice(0, -1), stored.at(-1));
@@ -134,7 +142,7 @@ class Sending {
   }
 
   async asBatch(key: string | undefined, traceHeaders: Post["traceHeaders"]): Promise<void> {
-    const post = { query: "ids=true&last=true", key: key && `:batch:${key}`, traceHeaders };
+    const post = { query: "ids=true&last=true", key: partKey(key, 0), traceHeaders };
     const cancelled = await this.#store(
       0,
       this.#jobs.map((job) => eventOf(job, this.#sharedList)),
@@ -148,7 +156,7 @@ class Sending {
   async inParts(key: string | undefined, traceHeaders: Post["traceHeaders"]): Promise<void> {
     for (let first = 0, part = 0; first < this.#jobs.length; part++) {
       const events = this.#partFrom(first);
-      const post = { query: "ids=true", key: key && `:batch${part === 0 ? "" : `-${part}`}:${key}`, traceHeaders };
+      const post = { query: "ids=true", key: partKey(key, part), traceHeaders };
       const cancelled = (await this.#store(first, events, post)).map((index) => first + index);
       const [id] = cancelled.map((index) => this.stored[index]?.id);
       for (const index of cancelled) this.stored[index] = undefined;

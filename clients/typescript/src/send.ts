@@ -6,14 +6,19 @@ import { retrying } from "./http/retry.js";
 import { NotSent } from "./http/server.js";
 import { Job } from "./job.js";
 import { MEMBERS_HEADER } from "./members.js";
-import { encodeInput, type JobMembers, PreparedJob, type SendOptions } from "./prepared-job.js";
+import { writeJobs } from "./outbox/calls.js";
+import { throughOutbox } from "./outbox/writer.js";
+import { encodeInput, type JobMembers, PreparedJob, type SendOptions, targetOf } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { checkInput } from "./schema.js";
 import { tracedSend } from "./tracing.js";
 import { NO_ID, type WireReceipt } from "./wire.js";
 
-/** A job as `send` returns it, which also knows where it is stored. */
+/**
+ * A job as `send` returns it, which also knows where it is stored. A job that went into the outbox knows that only
+ * when `status` or `result` has found it on the server.
+ */
 export interface SentJob<Result = unknown> extends Job<Result> {
   readonly partition: number;
   readonly offset: number;
@@ -34,6 +39,10 @@ export interface Post {
 
 /** @internal */
 export const EVENTS_TYPE = "application/vnd.keptlog.events+json";
+/** @internal */
+export const REQUEST_MAX_JOBS = 5_000;
+/** @internal A proxy often allows 1 MiB. */
+export const REQUEST_MAX_BYTES = 1_000_000;
 /** The head of a send can have 8 KiB, of which a trace takes up to 3. */
 const LIST_IN_HEAD_MAX = 1_024;
 
@@ -52,12 +61,34 @@ export function ownHeaders({ members, listed }: PreparedJob, shared: string | un
 export async function send(home: Queue, task: string, input: unknown, options: SendOptions): Promise<SentJob> {
   const data = encodeInput(input, task, options);
   const schema = home.tasks.get(task)?.schema;
-  // The input is checked before the options, which often come from it. The schema gets what a worker will get.
-  const listed = schema && (await checkInput(schema, data, task));
-  const job = new PreparedJob(home, task, data, options);
-  job.listed = listed;
-  const { remote } = job.queue;
-  return tracedSend({ task, queue: remote.name }, (traceHeaders) => storeOne(remote, job, traceHeaders));
+  const { remote } = targetOf(home, task, options);
+  return await throughOutbox(remote, options.transaction, async (write) => {
+    // The input is checked before the options, which often come from it. The schema gets what a worker will get.
+    const listed = schema && (await checkInput(schema, data, task));
+    const job = new PreparedJob(home, task, data, options);
+    job.listed = listed;
+    const subject = { task, queue: remote.name };
+    if (write === undefined) return await tracedSend(subject, (trace) => storeOne(remote, job, trace));
+    return await tracedSend(subject, async (trace) => {
+      const written = await writeJobs(remote, write, [job], () => [{ jobs: [job], key: keyOf(job) }], trace);
+      return written?.[0] ?? (await storeOne(remote, job, trace));
+    });
+  });
+}
+
+/** @internal A job's own idempotency key, after a prefix that keeps it apart from those of other tasks. */
+export function keyOf({ members, idempotencyKey }: PreparedJob): string | undefined {
+  return idempotencyKey && `${members.task}:${idempotencyKey}`;
+}
+
+/** @internal The idempotency key for one of the requests of a `sendMany` with this key. */
+export function partKey(key: string | undefined, part: number): string | undefined {
+  return key && `:batch${part === 0 ? "" : `-${part}`}:${key}`;
+}
+
+/** @internal A header can only hold printable ASCII. The percent sign is encoded too, so that keys stay different. */
+export function keyHeader(key: string): string {
+  return key.replace(/[^!-$&-~]/gu, encodeURIComponent);
 }
 
 /** @internal */
@@ -66,7 +97,7 @@ export async function storeOne(
   job: PreparedJob,
   traceHeaders: Post["traceHeaders"],
 ): Promise<SentJob> {
-  const { members, data, idempotencyKey } = job;
+  const { members, data } = job;
   const listed = sharedList([job]);
   // The time stays out of the body, because a repeat may have another.
   const { headers, ...parameters } = { ...members, headers: ownHeaders(job, listed) };
@@ -78,7 +109,7 @@ export async function storeOne(
   const body = headers === undefined ? data : `{"events":[{"headers":${JSON.stringify(headers)},"data":${data}}]}`;
   // The server says whether the repeat of a list of events is cancelled only if it lists their ids.
   if (headers !== undefined) query += "&ids=true";
-  const key = idempotencyKey && `${members.task}:${idempotencyKey}`;
+  const key = keyOf(job);
   const receipt = await store(queue, { query, body, type: headers && EVENTS_TYPE, key, traceHeaders, listed });
   const [{ partition_id: partition, base_offset: offset, message_id: id = NO_ID }] = receipt.confirmations;
   if (receipt.cancelled !== undefined) throw cancelledRepeat(id);
@@ -96,9 +127,8 @@ export async function store(
   queue: RemoteQueue,
   { query, body, type, key, traceHeaders, listed }: Post,
 ): Promise<WireReceipt> {
-  // A header can only hold printable ASCII. The percent sign is encoded too, so that different keys stay different.
   const headers = {
-    "Idempotency-Key": key?.replace(/[^!-$&-~]/gu, encodeURIComponent) ?? randomUUID(),
+    "Idempotency-Key": key === undefined ? randomUUID() : keyHeader(key),
     ...traceHeaders,
     ...(listed !== undefined && { [`Keptlog-Header-${MEMBERS_HEADER}`]: listed }),
   };

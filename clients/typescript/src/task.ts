@@ -8,6 +8,7 @@ import type { Job } from "./job.js";
 import type { Path } from "./members.js";
 import type { NamedJob, NamedOptions } from "./named-job.js";
 import { checkName, checkOptions } from "./options.js";
+import type { Queryable } from "./outbox/database.js";
 import { type PreparedJob, type SendOptions, targetOf } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
 import { deleteSchedule, type Schedule, type ScheduleOptions, scheduleOf, setSchedule } from "./schedule.js";
@@ -161,6 +162,7 @@ export class Task<Input = object, Result = unknown, Name extends string = string
 
   /**
    * Stores a job, and returns when the server has it on disk. While the server is away, it tries for two minutes.
+   * In a transaction, it only writes the job into the outbox.
    *
    * @throws InvalidInput
    * @throws SendUnconfirmed if it has given up, and the job may be stored
@@ -178,11 +180,20 @@ export class Task<Input = object, Result = unknown, Name extends string = string
     return this.#queue.prepare(this.name, input as object, options) as PreparedJob<Result>;
   }
 
-  /** Skips this task's waiting jobs with this name from `unique` or `replace`, under any key, and returns their number. */
-  async cancelWaiting(name: string, options: Pick<SendOptions, "queue"> = {}): Promise<number> {
+  /** Skips this task's waiting jobs with this name when the transaction has committed. */
+  cancelWaiting(name: string, options: Pick<SendOptions, "queue"> & { transaction: Queryable }): Promise<undefined>;
+  /**
+   * Skips this task's waiting jobs with this name from `unique` or `replace`, under any key, and returns their number.
+   * Inside `queue.transaction`, it joins that transaction, and returns undefined.
+   */
+  cancelWaiting(name: string, options?: Pick<SendOptions, "queue" | "transaction">): Promise<number>;
+  async cancelWaiting(
+    name: string,
+    options: Pick<SendOptions, "queue" | "transaction"> = {},
+  ): Promise<number | undefined> {
     checkName(name, "A job's name");
-    checkOptions(options, ["queue"], "cancelWaiting");
-    return await cancelWaiting(targetOf(this.#queue, this.name, options).remote, this.name, name);
+    checkOptions(options, ["queue", "transaction"], "cancelWaiting");
+    return await cancelWaiting(targetOf(this.#queue, this.name, options).remote, this.name, name, options);
   }
 
   /** The same as `queue.named`, for this task. */

@@ -60,9 +60,18 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
 /**
  * Runs the queues' jobs one at a time in this process, until none is due. That includes the jobs that handlers send,
  * but not those that wait for a delay or a retry. It sets no schedules. A handler's failure does not make it throw.
+ * It first sends the rows of the queues' outboxes, also those of this process's transactions that are still open.
  */
 export async function drain(...queues: Queue[]): Promise<void> {
-  await new Worker(queues, { ...settingsOf(queues, { concurrency: 1 }), drains: true }).run();
+  const settings = { ...settingsOf(queues, { concurrency: 1 }), drains: true };
+  const relays = [...new Set(queues.flatMap(({ outbox }) => outbox?.relay ?? []))];
+  const reported = (): number => relays.reduce((sum, relay) => sum + relay.reported, 0);
+  // A handler's own transaction may leave further rows.
+  for (let before; before !== reported();) {
+    before = reported();
+    for (const relay of relays) await relay.drain();
+    await new Worker(queues, settings).run();
+  }
 }
 
 function clientVariables(): NodeJS.ProcessEnv {

@@ -19,7 +19,14 @@ interface Span {
   end(): void;
 }
 
+interface Meter {
+  createObservableGauge(name: string, options: { unit: string; description: string }): unknown;
+  addBatchObservableCallback(observe: (result: never) => Promise<void>, gauges: unknown[]): void;
+  removeBatchObservableCallback(observe: (result: never) => Promise<void>, gauges: unknown[]): void;
+}
+
 interface OpenTelemetry {
+  metrics?: { getMeter(name: string): Meter };
   context?: { active(): Context; with<Value>(context: Context, run: () => Value): Value };
   propagation?: {
     inject<Carrier>(
@@ -59,7 +66,7 @@ interface Subject {
   readonly count?: number;
 }
 
-function openTelemetry(): OpenTelemetry {
+export function openTelemetry(): OpenTelemetry {
   return (globalThis as { [REGISTRY]?: OpenTelemetry })[REGISTRY] ?? {};
 }
 
@@ -71,7 +78,7 @@ export function withoutNewTrace<Value>(request: () => Value): Value {
 }
 
 /** Runs a send in a span, and gives it the request headers that store this span's context with its jobs. */
-export function tracedSend<Sent extends { id: string } | undefined>(
+export function tracedSend<Sent extends { address: { id: string | undefined } } | undefined>(
   job: Subject,
   store: (headers: Record<string, string>) => Promise<Sent>,
 ): Promise<Sent> {
@@ -79,7 +86,7 @@ export function tracedSend<Sent extends { id: string } | undefined>(
   if (trace === undefined) return store(traceHeaders());
   return inSpan(trace, "send", job, { kind: KIND_PRODUCER }, context?.active(), async (span) => {
     const sent = await store(traceHeaders());
-    if (sent !== undefined) span.setAttribute("messaging.message.id", sent.id);
+    if (sent?.address.id !== undefined) span.setAttribute("messaging.message.id", sent.address.id);
     return sent;
   });
 }

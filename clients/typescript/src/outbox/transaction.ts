@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+import { AsyncLocalStorage } from "node:async_hooks";
+import { KeptlogError } from "../errors.js";
+import type { Pool, Queryable } from "./database.js";
+import type { Relay } from "./relay.js";
+
+/** The members of a pool's client that a transaction needs. */
+interface PoolClient extends Queryable {
+  query(text: string): Promise<{ command: string }>;
+  on(event: "error", listener: () => void): unknown;
+  off(event: "error", listener: () => void): unknown;
+  release(isBroken: boolean): void;
+}
+
+/** The transactions that surround the caller, innermost first. Each pool can have one, with its savepoints. */
+const surrounding = new AsyncLocalStorage<readonly Transaction[]>();
+
+/** A transaction of `queue.transaction`, or a savepoint within one. The calls that its function makes join it. */
+export class Transaction {
+  /** The ids of the transactions that have rows, with the relay of each. A savepoint shares those of its transaction. */
+  readonly written: Map<string, Relay>;
+  /** Whether a call has found that this transaction can write. */
+  isWritable = false;
+  readonly #pool: Pool;
+  #isOpen = true;
+  #lastCall: Promise<unknown> = Promise.resolve();
+
+  private constructor(
+    pool: Pool,
+    readonly client: PoolClient,
+    outer?: Transaction,
+  ) {
+    this.#pool = pool;
+    this.written = outer?.written ?? new Map<string, Relay>();
+  }
+
+  /** The open transaction of this pool around the caller. A timer that outlives its transaction finds none. */
+  static current(pool: Pool): Transaction | undefined {
+    return surrounding.getStore()?.find((one) => one.#pool === pool && one.#isOpen);
+  }
+
+  /** Commits if the function returns, and rolls back if it throws. Inside another transaction, it uses a savepoint. */
+  static async run<Result>(pool: Pool, action: (client: Queryable) => Result): Promise<Awaited<Result>> {
+    const outer = Transaction.current(pool);
+    if (outer !== undefined) return await outer.inTurn(() => outer.#runSavepoint(action));
+    const client = (await pool.connect()) as PoolClient;
+    const transaction = new Transaction(pool, client);
+    let isBroken = false;
+    // Without a listener, a lost connection would end the process. The next statement reports the loss.
+    const noteBroken = (): void => void (isBroken = true);
+    client.on("error", noteBroken);
+    try {
+      await client.query("BEGIN");
+      const result = await transaction.#call(action);
+      try {
+        if ((await client.query("COMMIT")).command === "COMMIT") return result;
+      } finally {
+        // A commit whose reply is lost may have happened too.
+        for (const [tx, relay] of transaction.written) relay.committed(tx);
+      }
+      throw new KeptlogError("The transaction was rolled back, because one of its statements has failed.");
+    } catch (error) {
+      await client.query("ROLLBACK").catch(noteBroken);
+      throw error;
+    } finally {
+      client.off("error", noteBroken);
+      client.release(isBroken);
+    }
+  }
+
+  /** Runs a call after the earlier ones. The transaction waits for it before it ends, even if its caller does not. */
+  inTurn<Value>(call: () => Promise<Value>): Promise<Value> {
+    const { promise, resolve } = Promise.withResolvers<undefined>();
+    const earlier = this.#lastCall;
+    this.#lastCall = promise;
+    return earlier.then(call).finally(() => resolve(undefined));
+  }
+
+  async #runSavepoint<Result>(action: (client: Queryable) => Result): Promise<Awaited<Result>> {
+    await this.client.query("SAVEPOINT keptlog");
+    try {
+      const result = await new Transaction(this.#pool, this.client, this).#call(action);
+      await this.client.query("RELEASE SAVEPOINT keptlog");
+      return result;
+    } catch (error) {
+      await this.client.query("ROLLBACK TO SAVEPOINT keptlog; RELEASE SAVEPOINT keptlog");
+      throw error;
+    }
+  }
+
+  async #call<Result>(action: (client: Queryable) => Result): Promise<Awaited<Result>> {
+    const open = surrounding.getStore()?.filter((one) => one.#isOpen) ?? [];
+    try {
+      return await surrounding.run([this, ...open], action, this.client);
+    } finally {
+      // A call that ends may let its caller make the next one.
+      for (let last; last !== this.#lastCall;) await (last = this.#lastCall);
+      this.#isOpen = false;
+    }
+  }
+}
