@@ -111,7 +111,7 @@ class ServerCommandsTest {
 
     @Test
     void aReaderSaysByNameThatItsTopicIsGone() throws IOException {
-        reply("kind=(last|first)", 200, NEWEST);
+        reply("kind=(last|next)", 200, NEWEST);
         for (String command : List.of("tail shop orders", FOLLOW + 9)) {
             Run run = run(command);
             assertThat(run.exitCode()).isOne();
@@ -160,7 +160,7 @@ class ServerCommandsTest {
     @Test
     void readingUpToDamageFailsAfterTheOtherPartitionsAreRead() throws IOException {
         reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 2}");
-        reply("kind=(last|first)", 200, NEWEST);
+        reply("kind=(last|next)", 200, NEWEST);
         reply("partition_id=0&kind=offset", 500, DAMAGED);
         reply("value=5", 200, NEWEST.replace('4', '5'));
         reply("value=6", 200, EMPTY);
@@ -171,7 +171,7 @@ class ServerCommandsTest {
 
     @Test
     void consumeContinuesAfterAReplyWithOnlyAGap() throws IOException {
-        reply("kind=first", 200, "{'messages': [], 'gap': {'from_offset': 3, 'to_offset': 4, 'reason': 'damage'}}");
+        reply("kind=next", 200, "{'messages': [], 'gap': {'from_offset': 3, 'to_offset': 4, 'reason': 'damage'}}");
         reply("value=4", 200, NEWEST);
         reply("value=5", 200, EMPTY);
         assertThat(run("consume shop orders --consumer c --no-store"))
@@ -181,13 +181,13 @@ class ServerCommandsTest {
     @Test
     @Tag("long")
     void aFollowingConsumerOutlastsAnOutageAndMentionsItOnce() throws IOException {
-        replyOnce("kind=first", 503, BUSY);
+        replyOnce("kind=next", 503, BUSY);
         for (int i = 0; i < 3; i++) {
-            replyOnce("kind=first", BREAK, "{}");
+            replyOnce("kind=next", BREAK, "{}");
         }
-        replyOnce("kind=first", 504, BUSY);
-        replyOnce("kind=first", 502, "{}");
-        reply("kind=first", 200, NEWEST);
+        replyOnce("kind=next", 504, BUSY);
+        replyOnce("kind=next", 502, "{}");
+        reply("kind=next", 200, NEWEST);
         reply("value=5", 200, EMPTY);
         reply("/consumer-offsets$", 200, "{}");
         Run run = run(FOLLOW + 1);
@@ -219,7 +219,7 @@ class ServerCommandsTest {
         reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 3}");
         reply("partition_id=0", 503, BUSY);
         reply("partition_id=1", SILENCE, "{}");
-        reply("kind=first", 200, NEWEST);
+        reply("kind=next", 200, NEWEST);
         reply("value=5", 200, NEWEST.replace('4', '5'));
         reply("value=6", 200, EMPTY);
         reply("/consumer-offsets$", 200, "{}");
@@ -230,7 +230,7 @@ class ServerCommandsTest {
     @Test
     void partitionsThatShareACountStoreExactlyWhatWasPrinted() throws IOException {
         reply("/streams/shop/topics/orders$", 200, "{'partitions_count': 100}");
-        reply("kind=first", 200, "{'messages': [{'header': {'offset': 0}}, {'header': {'offset': 1}}]}");
+        reply("kind=next", 200, "{'messages': [{'header': {'offset': 0}}, {'header': {'offset': 1}}]}");
         reply("value=", 200, EMPTY);
         reply("/consumer-offsets$", 200, "{}");
         assertThat(run(FOLLOW + 151).out()).hasSize(151);
@@ -242,7 +242,7 @@ class ServerCommandsTest {
 
     @Test
     void anOffsetIsNotStoredAgainAfterARecoveryHasRemovedItsMessage() throws IOException {
-        reply("kind=first", 200, NEWEST);
+        reply("kind=next", 200, NEWEST);
         replyOnce("/consumer-offsets$", 503, BUSY);
         reply("/consumer-offsets$", 200, "{}");
         replyOnce("value=5", 200, EMPTY);
@@ -255,7 +255,7 @@ class ServerCommandsTest {
 
     @Test
     void anOffsetIsNotStoredIfARecoveryHasRemovedItsMessageWhileItWasPrinted() throws IOException {
-        reply("kind=first", 200, NEWEST);
+        reply("kind=next", 200, NEWEST);
         reply("value=5", 200, CUT);
         reply("/consumer-offsets$", 200, "{}");
         assertThat(run("consume shop orders --consumer c --count 1").exitCode()).isZero();
@@ -264,7 +264,7 @@ class ServerCommandsTest {
 
     @Test
     void anOffsetIsStoredEvenIfTheNextMessageIsDamaged() throws IOException {
-        reply("kind=first", 200, NEWEST);
+        reply("kind=next", 200, NEWEST);
         reply("value=5", 500, DAMAGED);
         reply("/consumer-offsets$", 200, "{}");
         assertThat(run("consume shop orders --consumer c").exitCode()).isOne();

@@ -47,7 +47,7 @@ class ErrorWriterTest {
             409: 409 group_takes_no_offset, 409 nothing_to_repeat, 409 job_ends_forgotten, 409 schedule_name_taken
             409: 409 access_key_name_already_exists, 409 user_still_sends
             409: 409 unfinished_jobs, 409 several_groups
-            412: 412 precondition_failed, 412 offset_mismatch
+            412: 412 precondition_failed, 412 offset_mismatch, 412 partitions_changed
             400: 400 invalid_cursor, 400 checksum_mismatch
             422: 422 idempotency_key_reused
             503: 503 upgrade_in_progress
