@@ -213,8 +213,9 @@ final class ModulithExternalizer {
     private CompletableFuture<EventExternalized<Object, Receipt>> send(Object event, @Nullable UUID publication) {
         RoutingTarget target = configuration.determineTarget(event);
         Object payload = configuration.map(event);
+        var mapped = new MappedEvent(event, payload);
         BrokerRouting routing = BrokerRouting.of(target, expressions);
-        String destination = routing.getTarget(payload);
+        String destination = mapped.evaluate(routing::getTarget);
         String[] names = destination.split("/", 2);
         Assert.state(
                 names.length == 2,
@@ -223,10 +224,10 @@ final class ModulithExternalizer {
 
         Message message = converter.toMessage(payload);
         if (message.keyBytes() == null && target.getKey() != null) {
-            message = message.withKey(routing.getKey(payload));
+            message = message.withKey(mapped.<@Nullable String>evaluate(routing::getKey));
         }
         for (Map.Entry<String, Object> header :
-                configuration.getHeadersFor(payload).entrySet()) {
+                mapped.headers(configuration::getHeadersFor).entrySet()) {
             message = SpringMessages.withHeader(message, header.getKey(), header.getValue());
         }
         if (publication != null) {
