@@ -2,6 +2,9 @@
 package io.keptlog.client.tasks;
 
 import io.keptlog.client.KeptlogException;
+import io.keptlog.client.Message;
+import io.keptlog.client.Producer;
+import io.keptlog.client.Receipt;
 import io.keptlog.client.SendException;
 import io.keptlog.client.internal.Answer;
 import io.keptlog.client.internal.Body;
@@ -9,6 +12,7 @@ import io.keptlog.client.internal.Request;
 import io.keptlog.client.tasks.JobAddress.Position;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,24 +20,31 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Stores jobs in one queue at once, and waits for the server's confirmation. Each try of a request has the same
- * idempotency key, so a lost reply stores no second job. Thread-safe.
+ * Stores jobs in one queue at once, and waits for the server's confirmation. A lost reply stores no second job.
+ * Thread-safe.
+ *
+ * <p>An ordinary single job goes through the producer, whose batches cost the server much less than a call for each
+ * job. All other jobs need what only a request in JSON has, and each try of that request has the same idempotency key.
  */
 final class DirectSends {
     private static final int CONCURRENT_MAX = 256;
 
     private final RemoteQueue queue;
+    private final Supplier<Producer> producer;
 
-    DirectSends(RemoteQueue queue) {
+    DirectSends(RemoteQueue queue, Supplier<Producer> producer) {
         this.queue = queue;
+        this.producer = producer;
     }
 
     /**
@@ -91,6 +102,11 @@ final class DirectSends {
     }
 
     private void store(SendRequest request, @Nullable JobAddress[] stored, int first) {
+        JobAddress produced = isOrdinary(request) ? produce(request) : null;
+        if (produced != null) {
+            stored[first] = produced;
+            return;
+        }
         JsonNode receipt = post(request);
         List<JobAddress> addresses = addressesIn(receipt);
         for (int index = 0; index < addresses.size(); index++) {
@@ -107,6 +123,56 @@ final class DirectSends {
         if (cancelledId != null) {
             String why = "It was cancelled, and this send only repeats it. Use another idempotency key for a new job.";
             throw new JobFailedException(cancelledId, JobState.SKIPPED, why, null);
+        }
+    }
+
+    /** A delay is not ordinary, because it counts by the server's clock. */
+    private static boolean isOrdinary(SendRequest request) {
+        SendOptions options = request.jobs().getFirst().options();
+        return request.jobs().size() == 1
+                && !request.isBatch()
+                && request.idempotencyKey() == null
+                && options.name == null
+                && options.expires == null
+                && options.delay == null;
+    }
+
+    /** Returns null if nothing is stored because somebody has deleted the queue. */
+    private @Nullable JobAddress produce(SendRequest request) {
+        PreparedJob<?> job = request.jobs().getFirst();
+        UUID id = JobIds.next(Instant.now());
+        Message message = Message.of(job.payload().json())
+                .withContentType("application/json")
+                .withId(id.toString())
+                .withKey(job.options().key)
+                .withDeliverAt(job.options().at)
+                .withTask(job.task());
+        for (Map.Entry<String, String> header : request.headersOf(job).entrySet()) {
+            message = message.withHeader(header.getKey(), header.getValue());
+        }
+        String topic;
+        try {
+            topic = queue.place().topic();
+        } catch (KeptlogException e) {
+            throw new SendException(SendException.Outcome.NOT_STORED, e);
+        }
+        try {
+            // The producer completes each future within its delivery timeout.
+            Receipt receipt = producer.get().send(queue.stream, topic, message).get();
+            return new JobAddress(
+                    id, receipt.offset() < 0 ? null : new Position(receipt.partition(), receipt.offset()));
+        } catch (InterruptedException e) {
+            throw new SendException(SendException.Outcome.UNKNOWN, KeptlogException.interrupted(e));
+        } catch (ExecutionException e) {
+            if (!(e.getCause() instanceof SendException failure)) {
+                throw new IllegalStateException("The producer has failed.", e);
+            }
+            if (isUnknown(failure) || !RemoteQueue.isNotFound(failure)) {
+                // Its stack should show the caller, and not the producer's thread.
+                throw (SendException) failure.fillInStackTrace();
+            }
+            queue.forget();
+            return null;
         }
     }
 

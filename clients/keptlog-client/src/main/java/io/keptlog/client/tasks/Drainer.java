@@ -14,11 +14,13 @@ final class Drainer {
     /** Only a queue without a limit of deliveries lets a job fail more often. */
     private static final int RETRY_ROUNDS_MAX = 1_000;
 
+    private final Jobs jobs;
     private final List<WorkedQueue> queues;
     private final UnaryOperator<Worker.Builder> settings;
     private long deliveries;
 
-    Drainer(List<WorkedQueue> queues, UnaryOperator<Worker.Builder> settings) {
+    Drainer(Jobs jobs, List<WorkedQueue> queues, UnaryOperator<Worker.Builder> settings) {
+        this.jobs = jobs;
         this.queues = queues;
         this.settings = settings;
     }
@@ -57,6 +59,7 @@ final class Drainer {
     private void runDueJobs() {
         for (long before = -1; deliveries > before; ) {
             before = deliveries;
+            jobs.flushOutbox();
             for (WorkedQueue queue : queues) {
                 settings.apply(queue.newWorker()).drain(event -> {
                     deliveries++;

@@ -9,24 +9,46 @@ import io.keptlog.client.tasks.Lookups.Question;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.Iterator;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
-/** Asks the server about the jobs of one queue, and waits for their ends. The answers are in the order of the jobs. */
+/** Finds the jobs of one queue, and waits for their ends. The answers are in the order of the jobs. */
 final class JobFinder {
     /** After its timeout, a wait still takes this long for the server's last answer. */
     private static final Duration GRACE = Duration.ofSeconds(1);
 
-    private final RemoteQueue queue;
+    private static final String UNKNOWN = "is in an unknown state, because the server has not answered";
 
-    JobFinder(RemoteQueue queue) {
+    private final RemoteQueue queue;
+    private final @Nullable UnsentJobs unsent;
+
+    JobFinder(RemoteQueue queue, @Nullable Outbox outbox) {
         this.queue = queue;
+        this.unsent = outbox == null ? null : new UnsentJobs(outbox, queue);
+    }
+
+    /** Looks in the outbox first, because a row goes only when the server has its jobs. */
+    List<JsonNode> statuses(List<JobAddress> jobs) {
+        if (unsent == null) {
+            return lookUp(Kind.STATUS, jobs, queue.readTimeout());
+        }
+        List<@Nullable JsonNode> waiting = unsent.find(jobs);
+        List<JobAddress> others = IntStream.range(0, jobs.size())
+                .filter(index -> waiting.get(index) == null)
+                .mapToObj(jobs::get)
+                .toList();
+        Iterator<JsonNode> stored =
+                lookUp(Kind.STATUS, others, queue.readTimeout()).iterator();
+        return waiting.stream().map(job -> job != null ? job : stored.next()).toList();
     }
 
     /** Asks about jobs without waiting for them, and keeps trying for this long, plus a millisecond for each job. */
     List<JsonNode> lookUp(Kind kind, List<JobAddress> jobs, Duration time) {
+        jobs.forEach(JobAddress::requireId);
         Question question = queue.lookups(kind).ask(jobs);
         List<JsonNode> answers = question.await(
                 Collections.max(List.of(time, RemoteQueue.FIRST_TRY_TIME)).plusMillis(jobs.size()));
@@ -42,6 +64,10 @@ final class JobFinder {
      * @throws JobTimeoutException if one has not ended by the deadline
      */
     List<JsonNode> awaitEnds(List<JobAddress> jobs, Deadline deadline) {
+        if (unsent != null) {
+            unsent.awaitSent(jobs, deadline);
+        }
+        jobs.forEach(JobAddress::requireId);
         boolean mayWait = !CurrentJob.worksOn(queue.stream, queue.name);
         if (mayWait && !deadline.isOver()) {
             // A waiting request would search for an id again in each round.
@@ -73,8 +99,7 @@ final class JobFinder {
         Question question = queue.lookups(Kind.OUTCOME).ask(jobs);
         List<JsonNode> found = question.await(deadline.left().plus(GRACE).plusMillis(jobs.size()));
         if (found == null) {
-            throw deadline.missed(
-                    jobs.getFirst(), "is in an unknown state, because the server has not answered", question.silence());
+            throw deadline.missed(jobs.getFirst(), UNKNOWN, question.silence());
         }
         return found;
     }
@@ -83,8 +108,25 @@ final class JobFinder {
         return jobs.stream().filter(job -> !JobState.of(job).hasEnded()).findFirst().orElse(null);
     }
 
-    /** Returns the name's running job, else its waiting one, else its last one. */
-    JsonNode named(JobName name, Duration time, Predicate<IOException> mayPass) {
+    /** Returns the name's newest job in the outbox, else its running one, else its waiting one, else its last one. */
+    JsonNode named(JobName name, Duration time) {
+        JsonNode waiting = unsent == null ? null : unsent.find(name);
+        return waiting != null ? waiting : stored(name, time, RemoteQueue::isTransient);
+    }
+
+    /** Returns the name's job once the server has it, and keeps trying through an outage. */
+    JsonNode awaitNamed(JobName name, Deadline deadline) {
+        if (unsent != null) {
+            unsent.awaitSent(name, deadline);
+        }
+        try {
+            return stored(name, deadline.left(), RemoteQueue::isOutage);
+        } catch (KeptlogException e) {
+            throw deadline.isOver() && !(e instanceof JobNotFoundException) ? deadline.missed(name, UNKNOWN, e) : e;
+        }
+    }
+
+    private JsonNode stored(JobName name, Duration time, Predicate<IOException> mayPass) {
         String query = "?task=" + Request.encoded(name.task()) + "&name=" + Request.encoded(name.name())
                 + (name.key() == null ? "" : "&key=" + Request.encoded(name.key()));
         try {

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.tasks;
 
-import io.keptlog.client.tasks.Lookups.Kind;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import tools.jackson.databind.JavaType;
@@ -30,9 +28,11 @@ public final class JobHandle<R> {
     /**
      * The id by which {@link Jobs#job}, the handler, the commands and the console know the job. It is all zeros if the
      * send has repeated a job that retention has deleted.
+     *
+     * @throws IllegalStateException if the job has an idempotency key and is in the outbox, so that it has no id yet
      */
     public UUID id() {
-        return Objects.requireNonNullElse(address.id, JobAddress.NO_ID);
+        return address.requireId();
     }
 
     /**
@@ -42,7 +42,8 @@ public final class JobHandle<R> {
      * @throws JobFailedException if the job is dead, was cancelled, or has ended in another way
      * @throws JobTimeoutException if the job has not ended in time
      * @throws ResultGoneException if the result has expired, or could not be kept
-     * @throws IllegalStateException if a handler would wait for a job in one of its own worker's queues
+     * @throws IllegalStateException if a handler would wait for a job in one of its own worker's queues, or a transaction
+     *     for one of its own jobs
      */
     public R result(Duration timeout) {
         return result(Deadline.after(timeout));
@@ -55,9 +56,7 @@ public final class JobHandle<R> {
 
     /** Returns the job's state and progress, without waiting for its end. */
     public JobStatus<R> status() {
-        return statusOf(queue.finder()
-                .lookUp(Kind.STATUS, List.of(address), queue.remote().readTimeout())
-                .getFirst());
+        return statusOf(queue.finder().statuses(List.of(address)).getFirst());
     }
 
     /**

@@ -25,11 +25,11 @@ public final class JobQueue {
     private final JobFinder finder;
     private final JobSender sender;
 
-    JobQueue(Jobs jobs, RemoteQueue remote, @Nullable SendHook hook) {
+    JobQueue(Jobs jobs, RemoteQueue remote, DirectSends direct, @Nullable Outbox outbox, @Nullable SendHook hook) {
         this.jobs = jobs;
         this.remote = remote;
-        this.finder = new JobFinder(remote);
-        this.sender = new JobSender(this, remote, hook);
+        this.finder = new JobFinder(remote, outbox);
+        this.sender = new JobSender(this, remote, direct, outbox, hook);
     }
 
     public String name() {
@@ -132,7 +132,7 @@ public final class JobQueue {
 
     /** Works like {@link Jobs#cancelWaiting}, for a task that this program has no record for. */
     public OptionalLong cancelWaiting(String task, String name) {
-        return sender.cancelWaiting(Names.task(task), Names.job(name));
+        return sender.cancelWaiting(new JobName(Names.task(task), Names.job(name), null));
     }
 
     /** See {@link Jobs#setSchedule}. */

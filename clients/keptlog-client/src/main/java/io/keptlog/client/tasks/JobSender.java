@@ -3,30 +3,36 @@ package io.keptlog.client.tasks;
 
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.tasks.Lookups.Kind;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.UUID;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
-/** Makes all calls that create or cancel the jobs of one queue. Thread-safe. */
+/** Makes all calls that create or cancel the jobs of one queue, at once or through the outbox. Thread-safe. */
 final class JobSender {
     private final JobQueue queue;
     private final RemoteQueue remote;
     private final @Nullable SendHook hook;
     private final DirectSends direct;
+    private final @Nullable Outbox outbox;
 
-    JobSender(JobQueue queue, RemoteQueue remote, @Nullable SendHook hook) {
+    JobSender(JobQueue queue, RemoteQueue remote, DirectSends direct, @Nullable Outbox outbox, @Nullable SendHook hook) {
         this.queue = queue;
         this.remote = remote;
         this.hook = hook;
-        this.direct = new DirectSends(remote);
+        this.direct = direct;
+        this.outbox = outbox;
     }
 
     /**
@@ -59,9 +65,13 @@ final class JobSender {
 
     private List<JobAddress> store(
             List<PreparedJob<?>> jobs, boolean isBatch, SendOptions whole, Map<String, String> headers) {
+        Outbox taking = outbox != null && !staysOutside(jobs) && outbox.takes(subjectsOf(jobs)) ? outbox : null;
         List<SendRequest> requests = isBatch
                 ? List.of(SendRequest.ofBatch(jobs, whole.idempotencyKey, headers))
-                : SendRequest.of(jobs, whole.idempotencyKey, headers, false);
+                : SendRequest.of(jobs, whole.idempotencyKey, headers, /* namesGoAlone= */ taking != null);
+        if (taking != null) {
+            return write(taking, requests);
+        }
         @Nullable JobAddress[] stored = new JobAddress[jobs.size()];
         try {
             direct.store(requests, stored);
@@ -70,6 +80,39 @@ final class JobSender {
             throw isPartial ? new SendManyException(e, handlesOf(jobs, stored)) : e;
         }
         return Arrays.stream(stored).map(Objects::requireNonNull).toList();
+    }
+
+    private static boolean staysOutside(List<PreparedJob<?>> jobs) {
+        boolean first = jobs.getFirst().options().isOutsideTransaction;
+        if (jobs.stream().anyMatch(job -> job.options().isOutsideTransaction != first)) {
+            throw new IllegalArgumentException("Give outsideTransaction to all jobs of a send, or to none.");
+        }
+        return first;
+    }
+
+    private List<String> subjectsOf(List<PreparedJob<?>> jobs) {
+        return jobs.stream()
+                .map(PreparedJob::name)
+                .filter(Objects::nonNull)
+                .map(name -> OutboxRow.subjectOf(remote, name))
+                .toList();
+    }
+
+    private List<JobAddress> write(Outbox taking, List<SendRequest> requests) {
+        Instant now = Instant.now();
+        List<OutboxRow> rows = new ArrayList<>();
+        Map<String, List<JobAddress>> jobs = new LinkedHashMap<>();
+        for (SendRequest request : requests) {
+            OutboxRow row = OutboxRow.of(remote, request, now);
+            rows.add(row);
+            jobs.put(
+                    row.id(),
+                    IntStream.range(0, request.jobs().size())
+                            .mapToObj(index -> JobAddress.in(row, index))
+                            .toList());
+        }
+        taking.write(rows, jobs);
+        return jobs.values().stream().flatMap(List::stream).toList();
     }
 
     private List<@Nullable JobHandle<?>> handlesOf(List<PreparedJob<?>> jobs, @Nullable JobAddress[] stored) {
@@ -81,16 +124,26 @@ final class JobSender {
         return Collections.unmodifiableList(handles);
     }
 
-    /** Returns the job after the call. */
+    /** Returns the job after the call, unless the call has gone into the outbox. */
     Optional<JsonNode> cancel(JobAddress job) {
+        UUID id = job.requireId();
+        UUID place = job.placeInOutbox();
+        if (outbox != null && outbox.takes(place == null ? List.of() : List.of(JobIds.rowOf(place)))) {
+            outbox.write(List.of(OutboxRow.cancelling(remote, id)), Map.of());
+            return Optional.empty();
+        }
         return Optional.of(queue.finder()
                 .lookUp(Kind.CANCEL, List.of(job), remote.client.retryTimeout())
                 .getFirst());
     }
 
-    /** Returns the number of cancelled jobs. */
-    OptionalLong cancelWaiting(String task, String name) {
-        Map<String, String> body = Map.of("task", task, "name", name);
+    /** Returns the number of cancelled jobs, unless the call has gone into the outbox. */
+    OptionalLong cancelWaiting(JobName name) {
+        if (outbox != null && outbox.takes(List.of(OutboxRow.subjectOf(remote, name)))) {
+            outbox.write(List.of(OutboxRow.cancelling(remote, name)), Map.of());
+            return OptionalLong.empty();
+        }
+        Map<String, String> body = Map.of("task", name.task(), "name", name.name());
         return OptionalLong.of(remote.change("POST", at -> at.groupPath() + "/jobs/cancel-waiting", body)
                 .path("count")
                 .asLong());

@@ -2,8 +2,11 @@
 package io.keptlog.client.tasks;
 
 import io.keptlog.client.KeptlogClient;
+import io.keptlog.client.Producer;
 import io.keptlog.client.SendException;
 import io.keptlog.client.internal.ClientAccess;
+import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,7 +37,12 @@ public final class Jobs {
     private final TaskCodec codec;
     private final Map<String, Map<String, String>> queueOptions;
     private final @Nullable SendHook hook;
+    private final @Nullable Outbox outbox;
     private final Map<String, JobQueue> queues = new ConcurrentHashMap<>();
+    /** The queues of other streams, whose rows the outbox's relay sends too. */
+    private final Map<List<String>, RemoteQueue> foreignQueues = new ConcurrentHashMap<>();
+
+    private volatile @Nullable Producer producer;
 
     private Jobs(Builder settings) {
         client = settings.client;
@@ -44,10 +52,12 @@ public final class Jobs {
         codec = new TaskCodec(settings.jsonMapper);
         queueOptions = Map.copyOf(settings.queueOptions);
         hook = settings.hook;
+        outbox = settings.outbox;
     }
 
     /**
      * Stores a job in its task's queue, and returns when the server has confirmed it. A lost reply stores no second job.
+     * With an {@link Outbox}, a call inside a transaction only inserts a row, which is sent after the commit.
      *
      * @throws IllegalArgumentException if the task cannot be written as a JSON object of up to 1 MiB
      * @throws SendException if the server refuses the job, or is away for longer than the client's retry timeout
@@ -149,7 +159,7 @@ public final class Jobs {
             return known;
         }
         var remote = new RemoteQueue(access, stream, Names.queue(name), queueOptions.getOrDefault(name, Map.of()));
-        var queue = new JobQueue(this, remote, hook);
+        var queue = new JobQueue(this, remote, new DirectSends(remote, this::producer), outbox, hook);
         return queues.size() < QUEUES_KEPT_MAX ? queues.computeIfAbsent(name, first -> queue) : queue;
     }
 
@@ -202,6 +212,40 @@ public final class Jobs {
                 type.queueOr(defaultQueue), type.name(), codec.encode(task, isRepeatable), type.resultType(), options);
     }
 
+    private RemoteQueue remoteQueue(String ofStream, String name) {
+        if (ofStream.equals(stream)) {
+            return queue(name).remote();
+        }
+        if (foreignQueues.size() >= QUEUES_KEPT_MAX) {
+            foreignQueues.clear();
+        }
+        return foreignQueues.computeIfAbsent(
+                List.of(ofStream, name),
+                first -> new RemoteQueue(access, Names.stream(ofStream), Names.queue(name), Map.of()));
+    }
+
+    private Producer producer() {
+        Producer known = producer;
+        return known != null ? known : firstProducer();
+    }
+
+    private synchronized Producer firstProducer() {
+        Producer known = producer;
+        if (known == null) {
+            Duration time = Collections.max(List.of(access.retryTimeout(), RemoteQueue.FIRST_TRY_TIME));
+            known = client.newProducer().maxBlock(time).deliveryTimeout(time).build();
+            producer = known;
+        }
+        return known;
+    }
+
+    /** Sends what the outbox has now, including the rows of a test's open transaction. */
+    void flushOutbox() {
+        if (outbox != null) {
+            outbox.flush();
+        }
+    }
+
     KeptlogClient client() {
         return client;
     }
@@ -219,12 +263,9 @@ public final class Jobs {
         private String defaultQueue = "default";
         private JsonMapper jsonMapper = JsonMapper.shared();
         private @Nullable SendHook hook;
+        private @Nullable Outbox outbox;
 
-        /**
-         * Only the client calls this constructor, and any release may change it.
-         *
-         * @hidden
-         */
+        /** Only the client calls this constructor, and any release may change it. */
         public Builder(KeptlogClient client, ClientAccess access) {
             this.client = client;
             this.access = access;
@@ -264,9 +305,20 @@ public final class Jobs {
             return this;
         }
 
-        /** Makes no request. */
+        /** Lets each call that makes or cancels jobs join the caller's database transaction. */
+        public Builder outbox(Outbox outbox) {
+            this.outbox = Objects.requireNonNull(outbox, "outbox");
+            return this;
+        }
+
+        /** Makes no request, but starts the outbox if there is one. */
         public Jobs build() {
-            return new Jobs(this);
+            var jobs = new Jobs(this);
+            if (outbox != null) {
+                access.onClose(outbox::close);
+                outbox.attach(jobs::remoteQueue);
+            }
+            return jobs;
         }
     }
 }

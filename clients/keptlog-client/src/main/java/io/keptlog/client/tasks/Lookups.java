@@ -44,7 +44,7 @@ final class Lookups implements Batcher.Sender<Lookups.Asked> {
         }
 
         private boolean mayPass(IOException failure) {
-            return this == OUTCOME || this == END ? RemoteQueue.isOutage(failure) : RemoteQueue.isTransient(failure);
+            return (this == OUTCOME || this == END) ? RemoteQueue.isOutage(failure) : RemoteQueue.isTransient(failure);
         }
     }
 
@@ -194,8 +194,9 @@ final class Lookups implements Batcher.Sender<Lookups.Asked> {
                 range.put("count", range.path("count").asInt(1) + 1).remove("id");
             } else {
                 ObjectNode entry = entries.addObject();
-                if (asked.address.id != null) {
-                    entry.put("id", asked.address.id.toString());
+                UUID id = asked.address.id;
+                if (id != null) {
+                    entry.put("id", id.toString());
                 }
                 if (position != null) {
                     entry.put("partition_id", position.partition()).put("offset", position.offset());

@@ -2,6 +2,7 @@
 package io.keptlog.client.tasks;
 
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -72,7 +73,7 @@ final class Members {
         for (int i = 0; i < name.length(); i++) {
             char unit = name.charAt(i);
             if (unit < ' ' || unit > '~') {
-                text.append(String.format("\\u%04x", (int) unit));
+                text.append("\\u").append(HexFormat.of().toHexDigits(unit));
             } else if (unit == '"' || unit == '\\') {
                 text.append('\\').append(unit);
             } else {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.tasks;
 
-import io.keptlog.client.KeptlogException;
 import java.time.Duration;
 import java.util.Optional;
 import tools.jackson.databind.JavaType;
@@ -32,21 +31,14 @@ public final class NamedJob<R> {
 
     /** Works like {@link JobHandle#status}. */
     public JobStatus<R> status() {
-        JsonNode job = queue.finder().named(name, queue.remote().readTimeout(), RemoteQueue::isTransient);
+        JsonNode job = queue.finder().named(name, queue.remote().readTimeout());
         return handleOf(job).statusOf(job);
     }
 
     /** Works like {@link JobHandle#result}, for the job that has the name now. */
     public R result(Duration timeout) {
         Deadline deadline = Deadline.after(timeout);
-        JsonNode job;
-        try {
-            job = queue.finder().named(name, deadline.left(), RemoteQueue::isOutage);
-        } catch (KeptlogException e) {
-            throw deadline.isOver() && !(e instanceof JobNotFoundException)
-                    ? deadline.missed(name, "is in an unknown state, because the server has not answered", e)
-                    : e;
-        }
+        JsonNode job = queue.finder().awaitNamed(name, deadline);
         JobHandle<R> handle = handleOf(job);
         JobStatus<R> status = handle.statusOf(job);
         return status.hasEnded() && !status.hasGivenWay() ? status.outcome() : handle.result(deadline);
@@ -54,7 +46,7 @@ public final class NamedJob<R> {
 
     /** Works like {@link JobHandle#cancel}. A job that waits behind this one stays, and {@link Jobs#cancelWaiting} ends it. */
     public Optional<JobStatus<R>> cancel() {
-        JsonNode job = queue.finder().named(name, queue.remote().client.retryTimeout(), RemoteQueue::isTransient);
+        JsonNode job = queue.finder().named(name, queue.remote().client.retryTimeout());
         JobHandle<R> handle = handleOf(job);
         return JobState.of(job).hasEnded() ? Optional.of(handle.statusOf(job)) : handle.cancel();
     }

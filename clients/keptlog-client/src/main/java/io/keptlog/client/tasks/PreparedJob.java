@@ -21,6 +21,11 @@ record PreparedJob<R>(String queue, String task, TaskCodec.Payload payload, Java
         return new PreparedJob<>(queue, task, payload, resultType, other);
     }
 
+    @Nullable
+    JobName name() {
+        return options.name == null ? null : new JobName(task, options.name, options.key);
+    }
+
     /** About its bytes in a request. The number leaves out all that may differ in a repeat, such as its time. */
     int bytes() {
         return FRAME_BYTES

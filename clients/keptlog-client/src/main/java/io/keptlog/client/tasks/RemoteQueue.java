@@ -85,7 +85,8 @@ final class RemoteQueue {
 
     /** Finds or creates the queue, and keeps trying while the server is busy or away. */
     Place place() {
-        return call(client.retryTimeout(), (at, timeout) -> at);
+        Place known = place;
+        return known != null ? known : call(client.retryTimeout(), (at, timeout) -> at);
     }
 
     /** Returns the known place, or else tries once to find or create the queue. Concurrent callers share that try. */

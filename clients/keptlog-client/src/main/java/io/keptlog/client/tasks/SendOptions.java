@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.tasks;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
-import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class SendOptions {
     private static final SendOptions NONE = new SendOptions();
     private static final Duration TIME_MAX = Duration.ofDays(366);
+    private static final int TEXT_MAX_BYTES = 8 << 10;
 
     // Only a copy is changed, before anybody else sees it.
     @Nullable
@@ -104,7 +106,7 @@ public final class SendOptions {
      * a queue whose name ends in {@code .fifo}, the jobs of a key also run one at a time, in their order.
      */
     public SendOptions withKey(String key) {
-        return with(copy -> copy.key = Names.notEmpty(key, "A job's key"));
+        return with(copy -> copy.key = withinLimit(Names.notEmpty(key, "A job's key"), "A job's key"));
     }
 
     /** The job runs no sooner than this long after the send, which can be up to 366 days. It replaces a time. */
@@ -161,7 +163,7 @@ public final class SendOptions {
     public SendOptions withHeader(String name, String value) {
         return with(copy -> {
             copy.headers = new TreeMap<>(headers);
-            copy.headers.put(Names.header(name), Objects.requireNonNull(value, "value"));
+            copy.headers.put(withinLimit(Names.header(name), "A header's name"), withinLimit(value, "A header"));
         });
     }
 
@@ -196,6 +198,14 @@ public final class SendOptions {
     @SuppressWarnings("ReferenceEquality")
     boolean isNone() {
         return this == NONE;
+    }
+
+    /** The server would refuse more, which a send in a transaction learns only after its commit. */
+    private static String withinLimit(String text, String what) {
+        if (text.getBytes(UTF_8).length > TEXT_MAX_BYTES) {
+            throw new IllegalArgumentException(what + " can have at most 8 KiB.");
+        }
+        return text;
     }
 
     private SendOptions with(Consumer<SendOptions> change) {

@@ -64,7 +64,7 @@ record SendRequest(
             PreparedJob<?> first = jobs.get(from);
             to = from + 1;
             if (to < jobs.size() && !goesAlone(first, namesGoAlone)) {
-                long bytes = first.bytes() + hookBytes;
+                long bytes = (long) first.bytes() + hookBytes;
                 while (to < jobs.size()
                         && to - from < JOBS_MAX
                         && !goesAlone(jobs.get(to), namesGoAlone)

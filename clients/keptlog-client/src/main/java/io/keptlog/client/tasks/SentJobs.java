@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.tasks;
 
-import io.keptlog.client.tasks.Lookups.Kind;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -47,8 +46,7 @@ public final class SentJobs<R, L> {
 
     /** Returns the present statuses of {@link #jobs}. */
     public List<JobStatus<R>> statuses() {
-        return statusesOf(
-                queue.finder().lookUp(Kind.STATUS, addresses(), queue.remote().readTimeout()));
+        return statusesOf(queue.finder().statuses(addresses()));
     }
 
     /** Waits until all of {@link #jobs} have ended or the time is up, and then returns their statuses. */

@@ -199,6 +199,7 @@ final class TaskCodec {
      *
      * @throws JacksonException if the JSON does not fit the type
      */
+    @SuppressWarnings("TypeParameterUnusedInFormals")
     <V> @Nullable V read(@Nullable String value, JavaType type) {
         return value == null || type.hasRawClass(Void.class) ? null : json.readValue(value, type);
     }

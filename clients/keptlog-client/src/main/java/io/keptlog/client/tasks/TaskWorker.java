@@ -336,7 +336,7 @@ public final class TaskWorker implements AutoCloseable {
          * @throws KeptlogException if the server is away or refuses the worker
          */
         public void drain(Drain... also) {
-            new Drainer(workedQueues(), settings).drain(Set.copyOf(List.of(also)));
+            new Drainer(jobs, workedQueues(), settings).drain(Set.copyOf(List.of(also)));
         }
 
         private List<WorkedQueue> workedQueues() {
