@@ -4,6 +4,7 @@ package io.keptlog.spring;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Producer;
 import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.Outbox;
 import io.micrometer.observation.ObservationRegistry;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -71,12 +72,14 @@ public final class KeptlogAutoConfiguration {
     Jobs keptlogJobs(
             KeptlogClient client,
             ObjectProvider<JsonMapper> mapper,
+            ObjectProvider<Outbox> outbox,
             Observations observations,
             Environment environment) {
-        return ClientFactory.newJobs(client, properties, environment)
+        Jobs.Builder jobs = ClientFactory.newJobs(client, properties, environment)
                 .jsonMapper(mapper.getIfUnique(JsonMapper::shared))
-                .sendHook(observations)
-                .build();
+                .sendHook(observations);
+        outbox.ifAvailable(jobs::outbox);
+        return jobs.build();
     }
 
     @Bean

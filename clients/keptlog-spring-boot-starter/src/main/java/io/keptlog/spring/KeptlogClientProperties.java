@@ -46,6 +46,7 @@ record KeptlogClientProperties(
         @Nullable String defaultQueue,
         @DefaultValue Map<String, QueueProperties> queues,
         @DefaultValue Worker worker,
+        @DefaultValue Outbox outbox,
         @DefaultValue Ssl ssl,
         @DefaultValue Producer producer,
         @DefaultValue Listener listener,
@@ -62,6 +63,16 @@ record KeptlogClientProperties(
             @DefaultValue("true") boolean autoStartup,
             @DefaultValue("8") int concurrency,
             @DefaultValue Set<String> queues) {}
+
+    /**
+     * The outbox, through which jobs join the transactions of the application's DataSource.
+     *
+     * @param enabled Whether jobs commit with their transaction. Without the outbox, each job is sent at once.
+     * @param createTable Whether to create the table keptlog_outbox if it is missing.
+     */
+    record Outbox(
+            @DefaultValue("true") boolean enabled,
+            @DefaultValue("true") boolean createTable) {}
 
     /**
      * TLS.
