@@ -58,8 +58,8 @@ def typescript_library() -> str:
     return Path(library or TOP / "clients/typescript/dist/esm/index.js").resolve().as_uri()
 
 
-def build_worker(language: str, program: str, home: Path) -> list[str]:
-    """Builds the program "rules", "history" or "transport" of a language, and returns its command. A worker in Python still needs its queues."""
+def build_worker(language: str, program: str, home: Path, *jars: Path) -> list[str]:
+    """Builds a program of a language, such as "rules", "history" or "transport", and returns its command. A worker in Python still needs its queues."""
     if language == "python":
         return [os.environ.get("TEST_PYTHON") or str(TOP / "target/python/tools/bin/python"), "-X", f"pycache_prefix={home}/pycache",
                 *(["transport_worker.py"] if program == "transport" else ["-m", "keptlog"])]
@@ -68,7 +68,7 @@ def build_worker(language: str, program: str, home: Path) -> list[str]:
     # The script server.sh finds a Java that is new enough for the server's classes.
     java = subprocess.check_output(["bash", "-c", '. checks/server.sh; echo "$java"'], cwd=TOP, text=True).strip()
     libraries = [jar for jar in (TOP / "target/class-path").read_text().strip().split(":") if Path(jar).name.startswith(("jackson-", "httpcore5"))]
-    classes = ":".join([str(home), str(TOP / "target/classes"), *libraries])
+    classes = ":".join([str(home), str(TOP / "target/classes"), *libraries, *map(str, jars)])
     quick = ["-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
     name = f"{program.title()}Worker"
     subprocess.run([f"{java}c", *(f"-J{option}" for option in quick), "-proc:none", "-cp", classes, "-d", home, HERE / f"{name}.java"], check=True)

@@ -10,7 +10,7 @@ orders(n, job_id). Its programs get the KEPTLOG_CLIENT_* and PG* variables.
   under a savepoint that it rolls back, and then goes on as "commit". After each transaction, the sender prints "@ended N". It exits when its input ends.
 - A worker prints "@ran N JOB_ID" for each job.
 
-Needs PostgreSQL's programs, and what rig.py names. TEST_SEED repeats the choice of the transactions and the kills.
+Needs PostgreSQL's programs, Maven for Java's driver, and what rig.py names. TEST_SEED repeats the choice of the transactions and the kills.
 """
 import argparse
 import contextlib
@@ -25,14 +25,15 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from rig import HERE, LAUNCHER, TOP, typescript_library
+from rig import HERE, LAUNCHER, TOP, build_worker, typescript_library
 from stage import PASSWORD, USER, Server, wait
 
 sys.path.append(str(HERE.parent))
 from postgres import Database, postgres
 from task_kills import Program, free_ports
 
-LANGUAGES = ("typescript",)
+LANGUAGES = ("java", "typescript")
+JDBC_DRIVER = "org.postgresql:postgresql:42.7.15"
 KINDS = {"commit": 5, "rollback": 3, "savepoint": 2}
 SENDERS, WORKERS = 2, 2
 TRANSACTIONS_PER_ROUND = 200
@@ -42,6 +43,10 @@ PATIENCE_SECONDS = 120
 
 def commands_of(language: str, home: Path) -> tuple[list[str], list[str]]:
     """Builds a language's programs in `home`, and returns the commands of its sender and its worker. Both run in this directory."""
+    if language == "java":
+        subprocess.run(["mvn", "-q", "-B", "-N", "-f", TOP / "clients", "dependency:copy", f"-Dartifact={JDBC_DRIVER}", f"-DoutputDirectory={home}"], check=True)
+        program = build_worker("java", "transaction", home, *home.glob("postgresql-*.jar"))
+        return [*program, "send"], [*program, "work"]
     program = ["node", "transaction-worker.mjs", typescript_library(), (TOP / "clients/typescript/package.json").as_uri()]
     return [*program, "send"], [*program, "work"]
 
