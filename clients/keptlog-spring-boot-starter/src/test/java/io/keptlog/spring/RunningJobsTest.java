@@ -178,7 +178,7 @@ class RunningJobsTest extends WithTopic {
         Map.of(
                         new WithoutAValue(), "must return a value",
                         new WithOneValueForABatch(), "no single result",
-                        new WithWorkThatIsNotDone(), "after the event is acknowledged",
+                        new WithWorkThatIsNotDone(), "after the job is acknowledged",
                         new Broadcast(), "need a group")
                 .forEach((listener, why) -> with(listener)
                         .run(context -> assertThat(context).getFailure().hasStackTraceContaining(why)));
