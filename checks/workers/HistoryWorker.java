@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-import io.keptlog.client.Event;
+import com.fasterxml.jackson.annotation.JsonTypeName;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.ReturnException;
 import io.keptlog.client.RunningJob;
-import io.keptlog.client.Worker;
+import io.keptlog.client.tasks.OnQueue;
+import io.keptlog.client.tasks.Schedule;
+import io.keptlog.client.tasks.Task;
+import io.keptlog.client.tasks.TaskType;
+import io.keptlog.client.tasks.TaskWorker;
 import java.io.File;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -15,22 +19,53 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The Java worker of history.py, which describes its tasks. It has neither hooks nor schedules. */
+/** The Java worker of history.py, which describes its tasks. */
 public final class HistoryWorker {
     private static final int WORKER = number("WORKER");
     private static final int POLL_MILLIS = 50;
     private static final AtomicInteger RUNS = new AtomicInteger();
+
+    @OnQueue("jobs")
+    sealed interface Input extends Task<String> {
+        String label();
+
+        String action();
+
+        String gate();
+
+        double seconds();
+    }
+
+    @OnQueue("single")
+    @JsonTypeName("once")
+    record Once(String label, String action, String gate, double seconds) implements Input {}
+
+    @JsonTypeName("mail")
+    record Mail(String label, String action, String gate, double seconds) implements Input {}
+
+    @JsonTypeName("call")
+    record Call(String label, String action, String gate, double seconds) implements Input {}
+
+    @JsonTypeName("timed")
+    record Timed(String label, String action, String gate, double seconds) implements Input {}
+
+    @JsonTypeName("report")
+    record Report(String label, String action, String gate, double seconds) implements Input {}
+
+    @JsonTypeName("sync")
+    record Sync(String label, String action, String gate, double seconds) implements Input {}
+
+    @JsonTypeName("tick")
+    record Tick(String label, String action, String gate, double seconds) implements Input {}
+
+    @JsonTypeName("tock")
+    record Tock(String label, String action, String gate, double seconds) implements Input {}
 
     private HistoryWorker() {}
 
@@ -40,28 +75,38 @@ public final class HistoryWorker {
                 .token(System.getenv("KEPTLOG_CLIENT_TOKEN"))
                 .build();
         Runtime.getRuntime().addShutdownHook(new Thread(client::close));
-        Map<String, Duration> limits = new HashMap<>();
-        Set<String> afterFailures = new HashSet<>();
-        for (JsonNode task : JsonMapper.shared().readTree(System.getenv("TASKS"))) {
-            long millis = Math.round(1_000 * task.path("limit").asDouble(3_600));
-            limits.put(task.path("queue").asString(), Duration.ofMillis(millis));
-            if (task.has("after_failures")) {
-                afterFailures.add(task.path("name").asString());
-            }
-        }
         // An interrupt would close a channel, but not this stream.
         var ledger = new FileOutputStream(System.getenv("LEDGER"), true);
-        List<CompletableFuture<Void>> ends = new ArrayList<>();
-        limits.forEach((queue, limit) -> {
-            Worker worker = client.newWorker(System.getenv("KEPTLOG_CLIENT_STREAM"), queue, queue)
-                    .concurrency(number("CONCURRENCY"))
-                    .handlerTimeout(limit)
-                    .shutdownTimeout(Duration.ofSeconds(number("SHUTDOWN_TIMEOUT")))
-                    .afterFailures(last -> afterFailures.contains(last.task()))
-                    .start(event -> handle(ledger, event));
-            ends.add(worker.termination());
+        TaskWorker.Builder worker = client.newJobs().stream(System.getenv("KEPTLOG_CLIENT_STREAM"))
+                .build()
+                .newWorker()
+                .concurrency(number("CONCURRENCY"))
+                .shutdownTimeout(Duration.ofSeconds(number("SHUTDOWN_TIMEOUT")));
+        Map<String, JsonNode> settings = new HashMap<>();
+        JsonMapper.shared()
+                .readTree(System.getenv("TASKS"))
+                .forEach(task -> settings.put(task.path("name").asString(), task));
+        for (Class<?> type : Input.class.getPermittedSubclasses()) {
+            add(worker, type.asSubclass(Input.class), settings.get(TaskType.of(type).name()), ledger);
+        }
+        Schedule everySecond = Schedule.every(Duration.ofSeconds(1));
+        worker.schedule("tock-" + number("RELEASE"), everySecond, new Tock("tock", "work", "", 0));
+        for (int release = 1; release <= number("RELEASE"); release++) {
+            worker.schedule("tick-" + release, everySecond, new Tick("tick-" + release, "work", "", 0));
+        }
+        worker.start().termination().join();
+    }
+
+    private static <T extends Input> void add(
+            TaskWorker.Builder worker, Class<T> type, JsonNode settings, OutputStream ledger) {
+        worker.task(type, (task, job) -> handle(ledger, task, job), options -> {
+            options.maxDeliveries(settings.path("tries").asInt())
+                    .timeLimit(Duration.ofMillis(Math.round(1_000 * settings.path("limit").asDouble(3_600))))
+                    .afterFailures(settings.has("after_failures"));
+            if (settings.has("hook")) {
+                options.onDead((task, job) -> onDead(ledger, task, job));
+            }
         });
-        ends.forEach(CompletableFuture::join);
     }
 
     private static int number(String variable) {
@@ -75,28 +120,44 @@ public final class HistoryWorker {
         ledger.write((JsonMapper.shared().writeValueAsString(entry) + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
-    private static void handle(OutputStream ledger, Event event) throws IOException {
-        JsonNode input = JsonMapper.shared().readTree(event.text());
+    private static void onDead(OutputStream ledger, Input input, RunningJob job) throws IOException {
         String run = WORKER + "." + RUNS.incrementAndGet();
-        String label = input.path("label").asString();
-        String action = input.path("action").asString();
-        write(ledger, "begins", Map.of("job", label, "run", run, "worker", WORKER, "try", event.deliveryCount()));
-        var gate = new File(input.path("gate").asString());
-        double seconds = input.path("seconds").asDouble();
+        write(ledger, "hook-begins", Map.of("job", input.label(), "run", run, "worker", WORKER));
+        String how = await(job, "work", new File(input.gate()), input.action().equals("reject") ? 3_600 : 0);
+        write(ledger, "hook-ends", Map.of("run", run, "how", how));
+    }
+
+    private static String handle(OutputStream ledger, Input input, RunningJob job) throws IOException {
+        String run = WORKER + "." + RUNS.incrementAndGet();
+        String action = input.action();
+        Map<String, Object> begins =
+                new HashMap<>(Map.of("job", input.label(), "run", run, "worker", WORKER, "try", job.deliveryCount()));
+        if (job.scheduledFor() != null) {
+            long time = job.scheduledFor().toEpochSecond();
+            begins.putAll(Map.of("id", job.id(), "schedule", input.label(), "time", time));
+        }
+        write(ledger, "begins", begins);
+        var gate = new File(input.gate());
+        double seconds = input.seconds();
         String how =
                 switch (action) {
-                    case "call" -> gate.exists() ? await(event.job(), action, new File(""), seconds) : "failed";
+                    case "call" -> gate.exists() ? await(job, action, new File(""), seconds) : "failed";
                     case "snooze" -> gate.exists() ? "returned" : "snoozed";
                     case "reject" -> "rejected";
-                    default -> await(event.job(), action, gate, seconds);
+                    default -> await(job, action, gate, seconds);
                 };
         write(ledger, "ends", Map.of("run", run, "how", how));
         switch (how) {
             case "failed" -> throw new IOException("The provider is down.");
             case "rejected" -> throw new RejectException("The handler rejects the job.");
             case "snoozed" -> throw new ReturnException("snoozed", Duration.ofMillis(300));
-            default -> event.job().setResultJson(action.equals("odd") ? "{" : '"' + run + '"');
+            default -> {}
         }
+        if (action.equals("odd")) {
+            job.setResultJson("{");
+            return null;
+        }
+        return run;
     }
 
     private static String await(RunningJob job, String action, File gate, double seconds) throws IOException {

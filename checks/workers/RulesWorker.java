@@ -1,23 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
-import io.keptlog.client.Event;
+import com.fasterxml.jackson.annotation.JsonTypeName;
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Message;
 import io.keptlog.client.Producer;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.ReturnException;
-import io.keptlog.client.Worker;
+import io.keptlog.client.RunningJob;
+import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.OnQueue;
+import io.keptlog.client.tasks.Task;
+import io.keptlog.client.tasks.TaskWorker;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
 
 /** The Java worker of scenarios.py, which describes its task. */
 public final class RulesWorker {
     private static final String STREAM = System.getenv("KEPTLOG_CLIENT_STREAM");
+    private static final String HOOK = System.getenv("HOOK");
+
+    @OnQueue("rules")
+    @JsonTypeName("act")
+    record Act(String name, String action, JsonNode value, Boolean newer) implements Task<Object> {
+        Act {
+            if (newer != null) {
+                throw new IllegalArgumentException("The member newer is unknown.");
+            }
+        }
+    }
 
     private RulesWorker() {}
 
@@ -26,40 +42,51 @@ public final class RulesWorker {
                 .urls(System.getenv("KEPTLOG_CLIENT_URL"))
                 .tokenFile(Path.of(System.getenv("KEPTLOG_CLIENT_TOKEN_FILE")))
                 .build();
-        Worker worker = client.newWorker(STREAM, "rules", "rules")
+        Jobs jobs = client.newJobs().stream(STREAM).build();
+        TaskWorker worker = jobs.newWorker()
                 .concurrency(4)
-                .handlerTimeout(seconds("TIME_LIMIT"))
                 .shutdownTimeout(seconds("SHUTDOWN_TIMEOUT"))
-                .afterFailures(System.getenv("AFTER_FAILURES") != null)
-                .start(event -> act(client, event));
+                .task(Act.class, (task, job) -> act(client, jobs, task, job), options -> {
+                    options.timeLimit(seconds("TIME_LIMIT")).afterFailures(System.getenv("AFTER_FAILURES") != null);
+                    if (HOOK != null) {
+                        options.onDead(RulesWorker::onDead);
+                    }
+                })
+                .start();
         Runtime.getRuntime().addShutdownHook(new Thread(client::close));
         worker.termination().join();
+    }
+
+    private static void onDead(Act task, RunningJob job) throws InterruptedException {
+        System.out.println("@hook " + task.name());
+        if (HOOK.equals("waits")) {
+            new CountDownLatch(1).await();
+        }
     }
 
     private static Duration seconds(String variable) {
         return Duration.ofSeconds(Long.parseLong(System.getenv(variable)));
     }
 
-    private static void act(KeptlogClient client, Event event) throws InterruptedException {
-        JsonNode input = JsonMapper.shared().readTree(event.text());
-        String name = input.path("name").asString();
-        JsonNode value = input.path("value");
-        System.out.println("@began " + name + " " + event.deliveryCount());
-        switch (input.path("action").asString()) {
+    private static Object act(KeptlogClient client, Jobs jobs, Act task, RunningJob job) throws InterruptedException {
+        String name = task.name();
+        JsonNode value = task.value();
+        System.out.println("@began " + name + " " + job.deliveryCount());
+        switch (task.action()) {
             case "throw" -> throw new IllegalStateException(value.asString());
             case "reject" -> throw new RejectException(value.asString());
             case "snooze" -> throw new ReturnException("snoozed", Duration.ofHours(1));
             case "no-json" -> {
-                event.job().setProgressJson("{");
+                job.setProgressJson("{");
                 if (value.asBoolean()) {
-                    event.job().setResultJson("{");
+                    job.setResultJson("{");
                 }
-                return;
+                return null;
             }
             case "work", "linger" -> {
-                event.job().setProgress(name);
-                boolean lingers = input.path("action").asString().equals("linger");
-                work(name, event.deliveryCount(), value.asInt(), lingers);
+                job.setProgress(name);
+                boolean lingers = task.action().equals("linger");
+                work(name, job.deliveryCount(), value.asInt(), lingers);
             }
             case "deaf" -> {
                 while (!new File(value.asString()).exists()) {
@@ -68,15 +95,18 @@ public final class RulesWorker {
                 }
             }
             case "save" -> {
-                while (!event.job().isStopping()) {
+                while (!job.isStopping()) {
                     Thread.sleep(100);
                 }
                 throw new ReturnException("saved");
             }
             case "send" -> send(client, value);
+            case "await" -> {
+                return jobs.job(Act.class, UUID.fromString(value.asString())).result(Duration.ofHours(1));
+            }
             default -> {}
         }
-        event.job().setResult(value);
+        return value;
     }
 
     private static void work(String name, int delivery, int seconds, boolean lingers) {

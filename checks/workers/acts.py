@@ -70,8 +70,8 @@ def deployment_with_long_jobs(history: History) -> None:
 def deployment_with_hooks_and_checkpoints(history: History) -> None:
     gate = history.gate()
     rejected = [history.send(task, "reject", gate) for task in ("call", "mail", "call")]
-    worker = history.worker_of(*send_long_jobs(history, gate, "once", "mail", "call", action="save"))
-    deploy(history, history.worker_of(*rejected, what="hook-begins") if history.tasks["call"].hook else worker, gate)
+    history.worker_of(*send_long_jobs(history, gate, "once", "mail", "call", action="save"))
+    deploy(history, history.worker_of(*rejected, what="hook-begins"), gate)
 
 
 @act(1)

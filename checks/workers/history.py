@@ -43,8 +43,6 @@ TASKS = [
     Task("tick", "jobs", tries=3),
     Task("tock", "jobs", tries=3),
 ]
-# Java has no tasks of its own, so a queue gives the tries, and the worker of a queue has the time limit.
-JAVA_QUEUES = {"mail": "single", "timed": "timed"}
 CONCURRENCY = 16
 # A history is stuck if no job has ended for this long.
 STUCK_SECONDS = 60
@@ -60,8 +58,6 @@ class History(contextlib.ExitStack):
         self.random = random.Random(f"{language} {seed}")
         self.numbers = itertools.count(1)
         self.tasks = {task.name: task for task in TASKS}
-        if language == "java":
-            self.tasks = {name: dataclasses.replace(task, queue=JAVA_QUEUES.get(name, task.queue), hook=False) for name, task in self.tasks.items()}
         self.queues = sorted({task.queue for task in self.tasks.values()})
         # The queue and the position of each job, by its label.
         self.places: dict[str, tuple[str, dict[str, int]]] = {}

@@ -152,7 +152,7 @@ def a_shutdown_ends_a_last_try_unless_its_handler_saves_its_place(stage: Stage) 
     assert not saves.becomes("ready").get("delivery_count"), "The snooze has counted."
 
 
-@scenario(("python", "typescript"))
+@scenario()
 def after_a_shutdown_only_the_hook_runs_again(stage: Stage) -> None:
     stage.queue(lease="1h")
     jobs = [stage.send("slow", "work", 3_600), stage.send("rejects", "reject", "no such user")]
@@ -190,7 +190,7 @@ def a_last_job_runs_after_failures_only_if_it_asks(stage: Stage) -> None:
     charge.becomes("dead")
     ship.becomes("dead", "1 of the 1 jobs of its batch has failed.")
     assert "began ship 1" not in stage.said(), "The unpaid order was shipped."
-    assert stage.language == "java" or "hook ship" in stage.said(), "The last job's on_dead has not run."
+    assert "hook ship" in stage.said(), "The last job's on_dead has not run."
     stage.stop()
     stage.start(AFTER_FAILURES="true")
     stage.send_batch(("count", "reject"), ("report", "return"))[-1].becomes("done", result="report")
@@ -385,7 +385,7 @@ def a_password_without_a_name_is_that_of_the_first_user(stage: Stage) -> None:
     stage.send("a").becomes("done", user=USER)
 
 
-@scenario(("python", "typescript"))
+@scenario()
 def jobs_for_newer_code_are_put_off(stage: Stage) -> None:
     outcomes = stage.record_outcomes()
     stage.queue()
@@ -399,7 +399,7 @@ def jobs_for_newer_code_are_put_off(stage: Stage) -> None:
     assert set(outcomes) == {"reject", "unstarted"}, f"A job that has not begun could no longer expire: {outcomes}"
 
 
-@scenario(("python", "typescript"))
+@scenario()
 def a_job_runs_only_if_the_worker_has_the_members_that_its_sender_lists(stage: Stage) -> None:
     stage.queue()
     topic, payload = f"/streams/{stage.stream}/topics/rules", {"action": "return", "value": 1}
@@ -413,7 +413,7 @@ def a_job_runs_only_if_the_worker_has_the_members_that_its_sender_lists(stage: S
     stage.logs("ignores")
 
 
-@scenario(("python", "typescript"))
+@scenario()
 def the_result_of_a_job_that_gave_way_is_that_of_the_run(stage: Stage) -> None:
     stage.queue()
     first, _, last = (stage.send(f"version-{n}", value=n, query="task=act&replace=doc") for n in (1, 2, 3))
@@ -422,7 +422,7 @@ def the_result_of_a_job_that_gave_way_is_that_of_the_run(stage: Stage) -> None:
     stage.send("asks", "await", first.id).becomes("done", result=3)
 
 
-@scenario(("python", "typescript"))
+@scenario()
 def a_handler_cannot_wait_for_its_own_queue(stage: Stage) -> None:
     stage.queue(max_deliveries="1")
     stage.start()
