@@ -125,7 +125,11 @@ final class QueueWorker {
         started.complete(null);
         var unused = running.termination().whenComplete((nothing, failure) -> {
             stop();
-            var alsoUnused = failure == null ? ended.complete(null) : ended.completeExceptionally(failure);
+            if (failure == null) {
+                ended.complete(null);
+            } else {
+                ended.completeExceptionally(failure);
+            }
         });
         return true;
     }

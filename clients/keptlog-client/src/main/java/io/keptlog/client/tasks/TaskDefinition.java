@@ -25,6 +25,10 @@ record TaskDefinition<T>(
                     .codec()
                     .decode(type, event.payload(), event.header(TaskCodec.MEMBERS_HEADER), options.ignores);
         } catch (TaskCodec.UnfitJobException e) {
+            if (onDead != null && (!e.isObject() || UnknownEventException.isOverdue(event))) {
+                // The job becomes a dead letter without its hook, for which there is no task.
+                return;
+            }
             String why = String.valueOf(e.getMessage());
             throw e.isObject() ? new UnknownEventException(why, e.getCause()) : new RejectException(why);
         }

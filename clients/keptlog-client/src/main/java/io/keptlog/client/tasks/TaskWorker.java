@@ -170,12 +170,17 @@ public final class TaskWorker implements AutoCloseable {
 
         public <T extends Task<Void>> Builder action(
                 Class<T> type, TaskAction<T> action, Consumer<TaskOptions<T>> options) {
+            return task(type, withoutResult(action), options);
+        }
+
+        // NullAway does not see that the type of a handler's result can be nullable.
+        @SuppressWarnings("NullAway")
+        private static <T> TaskHandler<T, Void> withoutResult(TaskAction<T> action) {
             Objects.requireNonNull(action);
-            TaskHandler<T, @Nullable Void> handler = (task, job) -> {
+            return (task, job) -> {
                 action.run(task, job);
                 return null;
             };
-            return task(type, handler, options);
         }
 
         /**
@@ -203,10 +208,7 @@ public final class TaskWorker implements AutoCloseable {
             Objects.requireNonNull(action);
             var given = new TaskOptions<@Nullable Void>().maxDeliveries(1);
             options.accept(given);
-            TaskHandler<NoArguments, @Nullable Void> handler = (nothing, job) -> {
-                action.run(job);
-                return null;
-            };
+            TaskHandler<NoArguments, Void> handler = withoutResult((nothing, job) -> action.run(job));
             TaskOptions<NoArguments> own = given.withTask(nothing -> null);
             add(new TaskDefinition<>(Names.queue(queue), Names.task(name), NoArguments.class, handler, own));
             TaskCodec.Payload payload = jobs.codec().encode(new NoArguments(), true);
