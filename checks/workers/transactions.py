@@ -32,7 +32,7 @@ sys.path.append(str(HERE.parent))
 from postgres import Database, postgres
 from task_kills import Program, free_ports
 
-LANGUAGES = ("java", "typescript")
+LANGUAGES = ("java", "python", "typescript")
 JDBC_DRIVER = "org.postgresql:postgresql:42.7.15"
 KINDS = {"commit": 5, "rollback": 3, "savepoint": 2}
 SENDERS, WORKERS = 2, 2
@@ -47,6 +47,9 @@ def commands_of(language: str, home: Path) -> tuple[list[str], list[str]]:
         subprocess.run(["mvn", "-q", "-B", "-N", "-f", TOP / "clients", "dependency:copy", f"-Dartifact={JDBC_DRIVER}", f"-DoutputDirectory={home}"], check=True)
         program = build_worker("java", "transaction", home, *home.glob("postgresql-*.jar"))
         return [*program, "send"], [*program, "work"]
+    if language == "python":
+        worker = build_worker("python", "transaction", home)
+        return [*worker[:-1], "transaction_worker"], [*worker, "transaction_worker:orders"]
     program = ["node", "transaction-worker.mjs", typescript_library(), (TOP / "clients/typescript/package.json").as_uri()]
     return [*program, "send"], [*program, "work"]
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 import os
+import runpy
 import weakref
 
 import pytest
@@ -52,3 +53,10 @@ def proxy(keptlog_server, own_clients):
     proxy = Proxy(keptlog_server.url)
     yield proxy
     proxy.close()
+
+
+@pytest.fixture(scope="session")
+def postgres():
+    """One PostgreSQL for all tests. Its `create` adds a database."""
+    with runpy.run_path(str(TOP / "checks/postgres.py"))["postgres"]() as database:
+        yield database

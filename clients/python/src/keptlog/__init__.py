@@ -20,6 +20,7 @@ from ._errors import (
 from ._job import Job
 from ._named import NamedJob
 from ._options import QueueOptions, SendOptions
+from ._outbox import OutboxStatus
 from ._queue import Queue, work
 from ._running import RunningJob, current_job
 from ._schedules import ScheduleStatus
@@ -41,6 +42,7 @@ __all__ = [
     "JobStatus",
     "KeptlogError",
     "NamedJob",
+    "OutboxStatus",
     "PreparedJob",
     "Queue",
     "QueueOptions",

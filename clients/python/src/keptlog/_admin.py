@@ -150,7 +150,9 @@ def change(remote: RemoteQueue, action: str, state: State, filters: JobFilters) 
         body = body | _without_none(bound=reply.get("bound"))
 
 
-def cancel_waiting(remote: RemoteQueue, task: str, name: str) -> Steps[int]:
+def cancel_waiting(remote: RemoteQueue, task: str, name: str, transaction: object) -> Steps[int | None]:
+    if (outbox := remote.outbox_for(transaction)) and (yield from outbox._cancel_name(remote, transaction, task, name)):
+        return None
     count: int = (yield from remote.of_group("POST", "/jobs/cancel-waiting", {"task": task, "name": name}))["count"]
     return count
 

@@ -9,7 +9,7 @@ from typing import Any
 from . import _tracing
 from ._durations import Duration, seconds
 from ._errors import BatchFailed, JobFailed, KeptlogError
-from ._job import Decode, Job, result_of, wait_for
+from ._job import Decode, Job, result_of, statuses_of, wait_for, wait_for_jobs
 from ._lookups import Place
 from ._options import SendOptions, event_members
 from ._remote import RemoteQueue
@@ -23,13 +23,14 @@ from ._wire import EventBatch
 class PreparedJob[R]:
     """A job that is checked and encoded, but not sent. `prepare` returns it, and `Queue.send_many` takes it."""
 
-    __slots__ = ("_decode", "_event", "_remote")
+    __slots__ = ("_decode", "_event", "_remote", "_transaction")
 
     def __init__(
         self, remote: Callable[[], RemoteQueue], decode: Decode[R], task: str, payload: Payload, options: SendOptions
     ) -> None:
         self._remote = remote
         self._decode = decode
+        self._transaction = options.get("transaction")
         key = _checked_key(options.get("idempotency_key"))
         self._event = event_of(event_members(task, options), payload, key)
 
@@ -39,11 +40,17 @@ class PreparedJob[R]:
     def _send(self) -> Steps[Job[R]]:
         remote = self._remote()
         if not _tracing.is_configured():
-            return self._stored((yield from remote.sends.one(self._event)))
+            return (yield from self._store(remote))
         with _tracing.send_span(remote.name, self._event.members["task"]) as name_job:
-            job = self._stored((yield from remote.sends.one(self._event)))
-            name_job(job.id)
+            job = yield from self._store(remote)
+            if job.id is not None:
+                name_job(job.id)
             return job
+
+    def _store(self, remote: RemoteQueue) -> Steps[Job[R]]:
+        if written := (yield from _written(remote, self._transaction, [self], None, is_batch=False)):
+            return written[0]
+        return self._stored((yield from remote.sends.one(self._event)))
 
     def _stored(self, receipt: Receipt) -> Job[R]:
         return Job(receipt.id, self._remote, self._decode, receipt)
@@ -77,17 +84,15 @@ class SentJobs[R, L]:
         return await run_async(self._statuses(timeout))
 
     def _results(self, timeout: Duration | None) -> Steps[list[R]]:
-        ended = yield from wait_for(self._remote(), [job._place() for job in self.jobs], timeout)
+        ended = yield from wait_for_jobs(self._remote(), self.jobs, timeout)
         return [result_of(found, job.id, job._decode) for job, found in zip(self.jobs, ended, strict=True)]
 
     def _statuses(self, timeout: Duration | None) -> Steps[list[JobStatus]]:
-        places = [job._place() for job in self.jobs]
         if timeout is None or seconds(timeout):
             # The statuses say which jobs are late.
             with contextlib.suppress(TimeoutError):
-                yield from wait_for(self._remote(), places, timeout, follow=False)
-        found = yield from self._remote().lookups.statuses(places)
-        return [status_of(job, place.id) for job, place in zip(found, places, strict=True)]
+                yield from wait_for_jobs(self._remote(), self.jobs, timeout, follow=False)
+        return (yield from statuses_of(self._remote(), self.jobs))
 
 
 class Batch:
@@ -142,11 +147,16 @@ class Batch:
 
 
 def send_many[R](
-    queue: Callable[[], RemoteQueue], jobs: Iterable[PreparedJob[R]], last: PreparedJob[Any] | None, key: str | None
+    queue: Callable[[], RemoteQueue],
+    jobs: Iterable[PreparedJob[R]],
+    last: PreparedJob[Any] | None,
+    key: str | None,
+    transaction: object,
 ) -> Steps[SentJobs[R, Any]]:
     remote, key = queue(), _checked_key(key)
     prepared = [*jobs] if last is None else [*jobs, last]
     _check(remote, prepared, takes_own_keys=last is None and key is None)
+    transaction = _transaction_of(prepared, transaction)
     events = [job._event for job in prepared]
     stored: list[Any] = [None] * len(events)
 
@@ -154,6 +164,8 @@ def send_many[R](
         stored[index] = prepared[index]._stored(receipt)
 
     with _tracing.send_many_span(remote.name, len(events)):
+        if prepared and (written := (yield from _written(remote, transaction, prepared, key, last is not None))):
+            return SentJobs(queue, written, None) if last is None else SentJobs(queue, written[:-1], written[-1])
         if last is not None:
             for index, receipt in enumerate((yield from remote.sends.batch(events, key))):
                 confirm(index, receipt)
@@ -163,6 +175,27 @@ def send_many[R](
         except KeptlogError as error:
             raise _with_stored(error, stored) from error.__cause__
     return SentJobs(queue, stored, None)
+
+
+def _written(
+    remote: RemoteQueue, transaction: object, jobs: list[PreparedJob[Any]], key: str | None, is_batch: bool
+) -> Steps[list[Job[Any]] | None]:
+    """Writes the jobs into the outbox, or returns None if they must go straight to the server."""
+    if (outbox := remote.outbox_for(transaction)) is None:
+        return None
+
+    def new_job(index: int, id: str, is_final: bool) -> Job[Any]:
+        return Job(id, jobs[index]._remote, jobs[index]._decode, is_final=is_final)
+
+    return (yield from outbox._send(remote, transaction, [job._event for job in jobs], key, is_batch, new_job))
+
+
+def _transaction_of(jobs: list[PreparedJob[Any]], given: object) -> object:
+    """A job may have been prepared with the option, which then holds for the whole send."""
+    named = {id(one): one for one in (given, *(job._transaction for job in jobs)) if one is not None}
+    if len(named) > 1 or (named and given is None and any(job._transaction is None for job in jobs)):
+        raise ValueError("The jobs of one send_many must have the same transaction. Give it to send_many itself.")
+    return next(iter(named.values()), None)
 
 
 def _check(remote: RemoteQueue, jobs: list[PreparedJob[Any]], takes_own_keys: bool) -> None:

@@ -4,6 +4,7 @@
 import math
 import time
 from collections.abc import Callable
+from typing import Any
 from urllib.parse import quote, urlencode
 
 from ._durations import Duration, seconds
@@ -24,12 +25,19 @@ class NamedJob[R]:
     """
 
     def __init__(
-        self, remote: Callable[[], RemoteQueue], decode: Decode[R], task: str, name: str, key: str | None
+        self,
+        remote: Callable[[], RemoteQueue],
+        decode: Decode[R],
+        task: str,
+        name: str,
+        key: str | None,
+        transaction: object = None,
     ) -> None:
         if not isinstance(task, str):
             raise TypeError(f"A queue's `named` takes the name of a task, as in resize.name, but got {task!r}.")
         self._remote = remote
         self._decode = decode
+        self._transaction = transaction
         self.task = task
         self.name = job_name(name)
         self.key = None if key is None else str(key)
@@ -40,9 +48,9 @@ class NamedJob[R]:
     def status(self) -> JobStatus:
         return status_of(run(self._find()))
 
-    def cancel(self) -> JobStatus:
+    def cancel(self, *, transaction: object = None) -> JobStatus | Any:
         """Cancels the one job that `status` shows. `Task.cancel_waiting` ends all waiting jobs of the name."""
-        return run(self._cancel())
+        return run(self._cancel(transaction))
 
     def result(self, timeout: Duration | None = None) -> R:
         """Waits for the job that `status` shows now, as `Job.result` does."""
@@ -51,14 +59,15 @@ class NamedJob[R]:
     async def status_async(self) -> JobStatus:
         return status_of(await run_async(self._find()))
 
-    async def cancel_async(self) -> JobStatus:
-        return await run_async(self._cancel())
+    async def cancel_async(self, *, transaction: object = None) -> JobStatus | Any:
+        return await run_async(self._cancel(transaction))
 
     async def result_async(self, timeout: Duration | None = None) -> R:
         return await run_async(self._result(timeout))
 
-    def _cancel(self) -> Steps[JobStatus]:
-        return (yield from (yield from self._job(self._remote().transport.retry_seconds))._cancel())
+    def _cancel(self, transaction: object) -> Steps[JobStatus | None]:
+        transaction = self._transaction if transaction is None else transaction
+        return (yield from (yield from self._job(self._remote().transport.retry_seconds))._cancel(transaction))
 
     def _result(self, timeout: Duration | None) -> Steps[R]:
         began, limit = time.monotonic(), math.inf if timeout is None else seconds(timeout)
@@ -71,11 +80,23 @@ class NamedJob[R]:
         return (yield from job._result(None if timeout is None else max(0, began + limit - time.monotonic())))
 
     def _job(self, limit: float) -> Steps[Job[R]]:
-        found = yield from self._find(limit)
+        remote = self._remote()
+        if remote.outbox and (unsent := (yield from remote.outbox._newest(remote, self.task, self.name, self.key))):
+            if "message_id" in unsent[1]:
+                return Job(unsent[0], self._remote, self._decode)
+            # Only the server can give an id to a job with an idempotency key.
+            yield from remote.outbox._await_sent([unsent[0]], limit)
+        found = yield from self._ask_server(limit)
         receipt = Receipt(found.get("message_id") or NO_ID, found["partition_id"], found["offset"])
         return Job(receipt.id, self._remote, self._decode, receipt)
 
-    def _find(self, limit: float | None = None) -> Steps[WireJob]:
+    def _find(self) -> Steps[WireJob]:
+        remote = self._remote()
+        if remote.outbox and (unsent := (yield from remote.outbox._newest(remote, self.task, self.name, self.key))):
+            return unsent[1]
+        return (yield from self._ask_server(None))
+
+    def _ask_server(self, limit: float | None) -> Steps[WireJob]:
         remote = self._remote()
         members = {"task": self.task, "name": self.name} | ({} if self.key is None else {"key": self.key})
         path = f"/jobs/named?{urlencode(members, quote_via=quote)}"

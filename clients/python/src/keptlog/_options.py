@@ -45,6 +45,8 @@ class SendOptions(TypedDict, total=False):
     """A name. The job gives way to a job of the same task, key and name that waits for its first try."""
     replace: str | None
     """A name. Earlier jobs of the same task, key and name get no further try. A delay debounces."""
+    transaction: Any
+    """With an outbox, a session or a connection of SQLAlchemy to join. False sends at once, also in Django."""
 
 
 def event_members(task: str, options: SendOptions) -> dict[str, Any]:

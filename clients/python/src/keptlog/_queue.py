@@ -8,7 +8,7 @@ import re
 import threading
 import uuid
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
-from typing import Any, ClassVar, Protocol, Unpack, overload
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol, Unpack, overload
 
 from . import _admin, _batch, _registry
 from ._admin import Counts, JobFilters, JobList, WorkerStatus
@@ -29,6 +29,9 @@ from ._task import Task
 from ._task_options import TaskOptions
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Concurrency, WorkerQueue, Wrapper, work_in_threads
 
+if TYPE_CHECKING:
+    from ._outbox import Outbox
+
 _DEFAULT_CLIENT = Client()
 
 
@@ -45,19 +48,28 @@ class Queue:
     """A queue on the server, and the tasks that its workers run.
 
     Creating one makes no request. Its first use creates the queue on the server if it is missing, and a worker's start
-    sets the options that are given here.
+    sets the options that are given here. With an `outbox`, its calls can join a transaction of your database.
     """
 
     _redirect: ClassVar[tuple[Client, str] | None] = None
     """The client and the stream that all queues use during a test."""
 
     def __init__(
-        self, name: str, *, stream: str | None = None, client: Client | None = None, **options: Unpack[QueueOptions]
+        self,
+        name: str,
+        *,
+        stream: str | None = None,
+        client: Client | None = None,
+        outbox: Outbox | None = None,
+        **options: Unpack[QueueOptions],
     ) -> None:
         if not re.fullmatch(r"[A-Za-z0-9_-]{1,80}|[A-Za-z0-9_-]{1,75}\.fifo", name):
             raise ValueError(f"{name!r} cannot name a queue. Use 1 to 80 letters, digits, '-' and '_'.")
         check_names(options, QueueOptions)
+        if outbox is not None and not hasattr(outbox, "_start"):
+            raise TypeError(f"The option outbox takes a keptlog.sqlalchemy.Outbox, but it is {outbox!r}.")
         self.name = name
+        self._outbox = outbox
         self._stream = stream
         self._client = client or _DEFAULT_CLIENT
         self._options = {option: option_text(option, value) for option, value in options.items()}
@@ -68,6 +80,9 @@ class Queue:
         self._workers: list[object] = []
         """Has an entry for each worker of this process that runs the queue's jobs."""
         self._remotes: Latest[RemoteQueue] = Latest()
+        _registry.created(self)
+        if outbox is not None:
+            outbox._start()
 
     def __repr__(self) -> str:
         return f"<Queue {self.name}>"
@@ -126,11 +141,21 @@ class Queue:
 
     @overload
     def send_many[R](
-        self, jobs: Iterable[PreparedJob[R]], *, last: None = None, idempotency_key: str | None = None
+        self,
+        jobs: Iterable[PreparedJob[R]],
+        *,
+        last: None = None,
+        idempotency_key: str | None = None,
+        transaction: object = None,
     ) -> SentJobs[R, None]: ...
     @overload
     def send_many[R, L](
-        self, jobs: Iterable[PreparedJob[R]], *, last: PreparedJob[L], idempotency_key: str | None = None
+        self,
+        jobs: Iterable[PreparedJob[R]],
+        *,
+        last: PreparedJob[L],
+        idempotency_key: str | None = None,
+        transaction: object = None,
     ) -> SentJobs[R, Job[L]]: ...
     def send_many[R](
         self,
@@ -138,21 +163,32 @@ class Queue:
         *,
         last: PreparedJob[Any] | None = None,
         idempotency_key: str | None = None,
+        transaction: object = None,
     ) -> SentJobs[R, Any]:
         """Stores any number of prepared jobs with a few requests.
 
         With `last`, they are a batch: all are stored or none, and `last` runs when the others have ended. Without it,
         an error lists in `stored` the jobs that were confirmed.
         """
-        return run(_batch.send_many(self._remote, jobs, last, idempotency_key))
+        return run(_batch.send_many(self._remote, jobs, last, idempotency_key, transaction))
 
     @overload
     async def send_many_async[R](
-        self, jobs: Iterable[PreparedJob[R]], *, last: None = None, idempotency_key: str | None = None
+        self,
+        jobs: Iterable[PreparedJob[R]],
+        *,
+        last: None = None,
+        idempotency_key: str | None = None,
+        transaction: object = None,
     ) -> SentJobs[R, None]: ...
     @overload
     async def send_many_async[R, L](
-        self, jobs: Iterable[PreparedJob[R]], *, last: PreparedJob[L], idempotency_key: str | None = None
+        self,
+        jobs: Iterable[PreparedJob[R]],
+        *,
+        last: PreparedJob[L],
+        idempotency_key: str | None = None,
+        transaction: object = None,
     ) -> SentJobs[R, Job[L]]: ...
     async def send_many_async[R](
         self,
@@ -160,8 +196,9 @@ class Queue:
         *,
         last: PreparedJob[Any] | None = None,
         idempotency_key: str | None = None,
+        transaction: object = None,
     ) -> SentJobs[R, Any]:
-        return await run_async(_batch.send_many(self._remote, jobs, last, idempotency_key))
+        return await run_async(_batch.send_many(self._remote, jobs, last, idempotency_key, transaction))
 
     def job(self, id: str | uuid.UUID) -> Job[Any]:
         """Returns the job with this id. That makes no request, so an unknown id shows only when you use the job."""
@@ -263,7 +300,7 @@ class Queue:
 
     def _connect(self) -> RemoteQueue:
         client, stream = Queue._redirect or (self._client, self._stream_name())
-        return RemoteQueue(client._transport(), stream, self.name, self._options)
+        return RemoteQueue(client._transport(), stream, self.name, self._options, self._outbox)
 
 
 def work(
@@ -291,6 +328,8 @@ def worker_started(queues: Sequence[Queue]) -> Iterator[None]:
     worker = object()
     for queue in queues:
         queue._workers.append(worker)
+        if outbox := queue._outbox or RemoteQueue.default_outbox:
+            outbox._start()
     try:
         yield
     finally:

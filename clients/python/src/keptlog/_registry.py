@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The queues that have tasks in this process. A job may be sent to any queue of its task's stream."""
+"""The queues of this process. A job may be sent to any queue of its task's stream."""
 
 import gc
 import threading
@@ -10,8 +10,19 @@ if TYPE_CHECKING:
     from ._queue import Queue
 
 _queues: weakref.WeakKeyDictionary[Queue, None] = weakref.WeakKeyDictionary()
-"""Oldest first."""
+"""Those that have tasks, oldest first."""
+_all: weakref.WeakKeyDictionary[Queue, None] = weakref.WeakKeyDictionary()
 _lock = threading.Lock()
+
+
+def created(queue: Queue) -> None:
+    with _lock:
+        _all[queue] = None
+
+
+def all_queues() -> list[Queue]:
+    with _lock:
+        return list(_all)
 
 
 def register(queue: Queue) -> None:

@@ -4,7 +4,7 @@
 import json
 import threading
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 from urllib.parse import quote
 
 from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
@@ -15,6 +15,9 @@ from ._sends import Sends
 from ._steps import Steps, checked, read_seconds, retrying
 from ._transport import REQUEST_SECONDS, Transport
 from ._wire import WireQueue
+
+if TYPE_CHECKING:
+    from ._outbox import Outbox
 
 # The server gives a new queue the defaults of SQS, which retries at once and for ever.
 _NEW_QUEUE = {"backoff": "1s", "max_deliveries": "10", "fair": "true"}
@@ -30,7 +33,12 @@ class Layout(NamedTuple):
 class RemoteQueue:
     """Thread-safe, but only for the process that has created it."""
 
-    def __init__(self, transport: Transport, stream: str, name: str, options: Mapping[str, str]) -> None:
+    default_outbox: ClassVar[Outbox | None] = None
+    """Django's outbox, which serves all queues that have none of their own."""
+
+    def __init__(
+        self, transport: Transport, stream: str, name: str, options: Mapping[str, str], outbox: Outbox | None = None
+    ) -> None:
         if stream.isascii() and stream.isdigit():
             raise ValueError(f"{stream!r} cannot name a stream, because it would be read as an id. Add a letter to it.")
         self.transport = transport
@@ -40,11 +48,22 @@ class RemoteQueue:
         self.address = (transport.urls, stream, name)
         """What two objects for the same queue have in common."""
         self._options = options
+        self._outbox = outbox
         self.sends = Sends(self)
         self.lookups = Lookups(self)
         self._others = Batcher(self._exchange, UNSHARED_REQUESTS_MAX, 1)
         self._layout: Layout | None = None
         self._finding = threading.Lock()
+
+    @property
+    def outbox(self) -> Outbox | None:
+        return self._outbox or RemoteQueue.default_outbox
+
+    def outbox_for(self, transaction: object) -> Outbox | None:
+        """Returns the outbox for a call with this value of the option `transaction`, or None if it uses none."""
+        if transaction is not None and transaction is not False and self.outbox is None:
+            raise ValueError(f"The queue {self.name} has no outbox, so a call cannot join a transaction.")
+        return None if transaction is False else self.outbox
 
     def layout(self, timeout: float = REQUEST_SECONDS) -> Layout:
         """Returns the queue's paths. The first call asks the server, and creates a missing queue."""

@@ -16,7 +16,7 @@ from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
 from ._errors import JobFailed, RequestFailed, SendUnconfirmed
 from ._http import NOT_JSON, Reply, Request, header_lines
 from ._signature import Payload
-from ._steps import Steps, retrying
+from ._steps import Steps, retrying, unanswered
 
 if TYPE_CHECKING:
     from ._remote import RemoteQueue
@@ -73,7 +73,7 @@ class Receipt(NamedTuple):
     """Whether the send has only repeated a job that somebody has cancelled."""
 
 
-class _Post:
+class Post:
     """A request to store events. It stays the same through its retries, so that the server stores them once."""
 
     __slots__ = ("body", "doubts", "has_own_key", "headers", "query")
@@ -84,7 +84,7 @@ class _Post:
         self.has_own_key = own_key is not None
         self.headers = {"Content-Type": content_type}
         if own_key is not None:
-            self.headers["Idempotency-Key"] = quote(own_key, safe=_SAFE_IN_HEADERS)
+            self.headers["Idempotency-Key"] = header_text(own_key)
         if listed is not None:
             self.headers[f"Keptlog-Header-{_members.HEADER}"] = listed
         for name, value in _tracing.trace_headers().items():
@@ -110,10 +110,10 @@ class Sends:
     def batch(self, events: Sequence[Event], key: str | None) -> Steps[list[Receipt]]:
         """Stores all events or none. The last one waits for the others."""
         shared = _shared_list(events)
-        body = _body_of([event.encode(shared) for event in events])
-        post = _Post("ids=true&last=true", body, _EVENTS, key and f":batch:{key}", shared)
+        body = body_of([event.encode(shared) for event in events])
+        post = Post("ids=true&last=true", body, _EVENTS, key and key_of_part(key, 0), shared)
         (answer,) = yield from self._store(self._unshared, [post], "A batch")
-        receipts = _receipts_of(answer)
+        receipts = receipts_of(answer)
         # The last job runs even if others are cancelled, so only its own cancellation fails a repeat.
         _uncancelled(receipts[-1])
         return receipts
@@ -124,16 +124,24 @@ class Sends:
             yield from self._each_alone(events, stored)
             return
         first, shared = 0, _shared_list(events)
-        for number, part in enumerate(_parts([event.encode(shared) for event in events])):
-            post = _Post("ids=true", _body_of(part), _EVENTS, key and f":batch{-number or ''}:{key}", shared)
+        for number, part in enumerate(parts_of([event.encode(shared) for event in events])):
+            post = Post("ids=true", body_of(part), _EVENTS, key and key_of_part(key, number), shared)
             (answer,) = yield from self._store(self._unshared, [post], f"A send of {len(part)} jobs")
-            receipts = _receipts_of(answer)
+            receipts = receipts_of(answer)
             for index, receipt in enumerate(receipts, first):
                 if not receipt.is_cancelled:
                     stored(index, receipt)
             for receipt in receipts:
                 _uncancelled(receipt)
             first += len(part)
+
+    def once(self, posts: Sequence[Post], seconds: float) -> list[Any]:
+        """Makes one attempt, as a relay does. Returns the server's receipt or an exception for each post."""
+        answers = self._shared.ask(posts, seconds)
+        if any(map(_is_not_found, answers)):
+            self._remote.forget()
+            answers = self._shared.ask(posts, seconds)
+        return [answer or unanswered() for answer in answers]
 
     def _each_alone(self, events: Sequence[Event], stored: Callable[[int, Receipt], None]) -> Steps[None]:
         """An idempotency key belongs to a whole send, so these go as concurrent sends, which share requests."""
@@ -150,7 +158,7 @@ class Sends:
                 # The caller must learn if any of the jobs that are not confirmed may be stored.
                 raise max(failures, key=lambda error: isinstance(error, SendUnconfirmed))
 
-    def _store(self, batcher: Batcher[_Post], posts: Sequence[_Post], what: str) -> Steps[list[Any]]:
+    def _store(self, batcher: Batcher[Post], posts: Sequence[Post], what: str) -> Steps[list[Any]]:
         """Returns the server's receipt or an exception for each post."""
         transport = self._remote.transport
         answers = yield from retrying(transport, batcher, posts)
@@ -168,7 +176,7 @@ class Sends:
                 answers[place].__cause__ = answer
         return answers
 
-    def _exchange(self, questions: list[Question[_Post]], seconds: float) -> None:
+    def _exchange(self, questions: list[Question[Post]], seconds: float) -> None:
         transport, timeout = self._remote.transport, max(1, seconds)
         layout = self._remote.layout(timeout)
         requests = []
@@ -205,14 +213,27 @@ class Sends:
             raise RequestFailed("The reply to a request that several sends have shared is cut off.")
 
 
-def _post_of(event: Event) -> _Post:
-    key = None if event.idempotency_key is None else f"{event.members['task']}:{event.idempotency_key}"
-    shared = _shared_list([event])
+def key_of(event: Event) -> str | None:
+    """Returns the idempotency key that the server gets for a job's own."""
+    return None if event.idempotency_key is None else f"{event.members['task']}:{event.idempotency_key}"
+
+
+def key_of_part(key: str, number: int) -> str:
+    """Returns the idempotency key of one request of a `send_many`."""
+    return f":batch{-number or ''}:{key}"
+
+
+def header_text(key: str) -> str:
+    return quote(key, safe=_SAFE_IN_HEADERS)
+
+
+def _post_of(event: Event) -> Post:
+    key, shared = key_of(event), _shared_list([event])
     if "headers" in event.members or event.listed != shared:
         # As headers of the request, they would lose their case and all but ASCII.
-        return _Post("ids=true", _body_of([event.encode(shared)]), _EVENTS, key, shared)
+        return Post("ids=true", body_of([event.encode(shared)]), _EVENTS, key, shared)
     query = "&".join([f"{name}={_quoted(value)}" for name, value in event.members.items()])
-    return _Post(query, event.data, "application/json", key, shared)
+    return Post(query, event.data, "application/json", key, shared)
 
 
 def _shared_list(events: Sequence[Event]) -> str | None:
@@ -222,11 +243,11 @@ def _shared_list(events: Sequence[Event]) -> str | None:
     return listed if is_shared else None
 
 
-def _body_of(events: Sequence[bytes]) -> bytes:
+def body_of(events: Sequence[bytes]) -> bytes:
     return b'{"events":[%s]}' % b",".join(events)
 
 
-def _parts(events: Sequence[bytes]) -> Iterator[Sequence[bytes]]:
+def parts_of(events: Sequence[bytes]) -> Iterator[Sequence[bytes]]:
     first, size = 0, 0
     for index, event in enumerate(events):
         if index > first and (index - first == _EVENTS_MAX or size + len(event) > _EVENTS_MAX_BYTES):
@@ -258,7 +279,7 @@ def _receipt_of(answer: Any) -> Receipt:
     return Receipt(id, stored["partition_id"], stored["base_offset"], stored.get("time"), "cancelled" in answer)
 
 
-def _receipts_of(answer: Any) -> list[Receipt]:
+def receipts_of(answer: Any) -> list[Receipt]:
     if isinstance(answer, Exception):
         raise answer
     cancelled = set(answer.get("cancelled", ()))

@@ -3,7 +3,7 @@
 
 import asyncio
 import time
-from collections.abc import Generator, Sequence
+from collections.abc import Awaitable, Callable, Generator, Sequence
 from typing import Any, NamedTuple
 
 from ._batcher import Batcher
@@ -18,8 +18,15 @@ class Ask(NamedTuple):
     timeout: float
 
 
-type Steps[T] = Generator[Ask | float, Any, T]
-"""Yields an Ask to get its answers, or a number of seconds to pause."""
+class Blocking(NamedTuple):
+    """Work in a database, in one form for a thread and in another for a coroutine."""
+
+    call: Callable[[], Any]
+    call_async: Callable[[], Awaitable[Any]]
+
+
+type Steps[T] = Generator[Ask | Blocking | float, Any, T]
+"""Yields an Ask to get its answers, a Blocking to get its result, or a number of seconds to pause."""
 
 
 def run[T](steps: Steps[T]) -> T:
@@ -28,6 +35,8 @@ def run[T](steps: Steps[T]) -> T:
         while True:
             if isinstance(step, Ask):
                 step = steps.send(step.batcher.ask(step.subjects, step.timeout))
+            elif isinstance(step, Blocking):
+                step = steps.send(step.call())
             else:
                 time.sleep(step)
                 step = next(steps)
@@ -44,6 +53,8 @@ async def run_async[T](steps: Steps[T]) -> T:
         while True:
             if isinstance(step, Ask):
                 step = steps.send(await step.batcher.ask_async(step.subjects, step.timeout))
+            elif isinstance(step, Blocking):
+                step = steps.send(await step.call_async())
             else:
                 await asyncio.sleep(step)
                 step = next(steps)

@@ -60,7 +60,7 @@ class Task[**P, R, C]:
         return PreparedJob(self._destination()._remote, self.queue._decode_result, self.name, arguments, self._options)
 
     def send(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
-        """Stores a job, and returns when the server has confirmed it."""
+        """Stores a job, and returns when the server has confirmed it, or when it is written into a transaction."""
         return run(self.prepare(*args, **kwargs)._send())
 
     async def send_async(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
@@ -78,19 +78,24 @@ class Task[**P, R, C]:
 
     def job(self, id: str | uuid.UUID) -> Job[R]:
         """Like `Queue.job`, but a type checker knows the result."""
-        return Job(str(id), self._destination()._remote, self.queue._decode_result)
+        transaction = self._options.get("transaction")
+        return Job(str(id), self._destination()._remote, self.queue._decode_result, transaction=transaction)
 
     def named(self, name: str, *, key: str | None = None) -> NamedJob[R]:
         """Returns a handle for the job that was sent with this name and key, without a request."""
         key = self._options.get("key") if key is None else key
-        return NamedJob(self._destination()._remote, self.queue._decode_result, self.name, name, key)
+        transaction = self._options.get("transaction")
+        return NamedJob(self._destination()._remote, self.queue._decode_result, self.name, name, key, transaction)
 
-    def cancel_waiting(self, name: str) -> int:
-        """Skips this task's waiting jobs that were sent with this name, under any key, and returns their number."""
-        return run(_admin.cancel_waiting(self._destination()._remote(), self.name, job_name(name)))
+    def cancel_waiting(self, name: str, *, transaction: object = None) -> int | Any:
+        """Skips this task's waiting jobs that were sent with this name, under any key, and returns their number.
 
-    async def cancel_waiting_async(self, name: str) -> int:
-        return await run_async(_admin.cancel_waiting(self._destination()._remote(), self.name, job_name(name)))
+        A call that goes through an outbox returns None, because it takes effect later.
+        """
+        return run(self._cancel_waiting(name, transaction))
+
+    async def cancel_waiting_async(self, name: str, *, transaction: object = None) -> int | Any:
+        return await run_async(self._cancel_waiting(name, transaction))
 
     def schedule(
         self,
@@ -148,6 +153,10 @@ class Task[**P, R, C]:
 
     async def delete_schedule_async(self, name: str) -> bool:
         return await run_async(_schedules.delete_schedule(self._destination()._remote(), name, self.name))
+
+    def _cancel_waiting(self, name: str, transaction: object) -> Steps[int | None]:
+        transaction = self._options.get("transaction") if transaction is None else transaction
+        return _admin.cancel_waiting(self._destination()._remote(), self.name, job_name(name), transaction)
 
     def _destination(self) -> Queue:
         queue = self._other_queue

@@ -20,6 +20,7 @@ from ._client import Client
 from ._errors import KeptlogError, RequestFailed
 from ._http import Request
 from ._queue import Queue
+from ._steps import run, run_async
 
 __all__ = ["Server", "dev_server", "isolated"]
 
@@ -39,7 +40,8 @@ class Server:
         """Runs the due jobs of these queues in the calling thread until none is left, including those that they send.
 
         A job that waits for its delay is not due. One that has failed or snoozed is due at once if `retries` is set.
-        A failure is logged, and shows in the job's status.
+        A failure is logged, and shows in the job's status. The jobs in an outbox run too, even if their transaction
+        never commits.
         """
         _drain(queues, retries, None)
 
@@ -55,10 +57,23 @@ def _drain(queues: Sequence[Queue], retries: bool, loop: asyncio.AbstractEventLo
     if not queues:
         raise TypeError("Name the queues to drain, as in drain(photos).")
     for _ in range(_RETRY_ROUNDS):
+        _flush_outboxes(queues, loop)
         _worker.drain([queue._for_worker() for queue in queues], loop)
+        while _flush_outboxes(queues, loop):
+            _worker.drain([queue._for_worker() for queue in queues], loop)
         if not retries or not (waiting := [job for queue in queues for job in _make_retries_due(queue)]):
             return
     raise KeptlogError(f"A job is still retrying after {_RETRY_ROUNDS} tries: {waiting[0].get('reason')}")
+
+
+def _flush_outboxes(queues: Sequence[Queue], loop: asyncio.AbstractEventLoop | None) -> bool:
+    """Returns whether jobs may have reached the server since the last call."""
+    has_sent = False
+    for outbox in {queue._remote().outbox for queue in queues}:
+        if outbox is not None:
+            steps = outbox._flush_for_drain()
+            has_sent |= asyncio.run_coroutine_threadsafe(run_async(steps), loop).result() if loop else run(steps)
+    return has_sent
 
 
 def _make_retries_due(queue: Queue) -> list[Any]:
