@@ -118,6 +118,7 @@ part_frameworks() {
     step typescript-kills checks/typescript.sh kills --nodes 3
     step python-install checks/python.sh install
     step worker-histories checks/workers/histories.py --seconds $((minutes * 60))
+    step transactions checks/workers/transactions.py
 }
 part_identity() {
     for check in keycloak provider $(size "$(draw 1 server nodes)" 'server nodes'); do
