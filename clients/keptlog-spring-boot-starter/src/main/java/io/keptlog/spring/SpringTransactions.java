@@ -6,6 +6,7 @@ import io.keptlog.client.tasks.TransactionSource;
 import java.lang.ref.WeakReference;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
 import java.util.Map;
 import java.util.WeakHashMap;
 import java.util.function.Supplier;
@@ -14,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
@@ -98,6 +101,9 @@ final class SpringTransactions implements TransactionSource, BeanPostProcessor, 
                 throw cannotJoin("a transaction of JTA");
             }
             return null;
+        }
+        if (probe.get().target() instanceof SingleConnectionDataSource) {
+            throw cannotJoin("a transaction of a SingleConnectionDataSource");
         }
         Followed transaction = followed.get().get(holder);
         if (transaction == null) {
@@ -192,6 +198,17 @@ final class SpringTransactions implements TransactionSource, BeanPostProcessor, 
 
     /** Returns the pool itself, whose connections never belong to the caller's transaction. */
     DataSource pool() {
-        return probe.get().target();
+        DataSource target = probe.get().target();
+        if (!(target instanceof SingleConnectionDataSource)) {
+            return target;
+        }
+        // On that one connection, the relay's statements would commit the application's open transaction.
+        return new DelegatingDataSource(target) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                throw new SQLFeatureNotSupportedException("It needs a pool instead of a SingleConnectionDataSource."
+                        + " To do without an outbox, set keptlog.client.outbox.enabled=false.");
+            }
+        };
     }
 }

@@ -3,16 +3,20 @@ package io.keptlog.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.awaitility.Awaitility.await;
 
 import io.keptlog.client.tasks.JobState;
 import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.Outbox;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.context.ApplicationContext;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
@@ -151,6 +155,41 @@ class OutboxTransactionsTest extends WithOutbox {
             awaitRows(0);
             assertThat(mails(JobState.READY)).containsExactly("committed");
         });
+    }
+
+    @Test
+    void aSweepSendsNoUncommittedRowOfAPoolWithDirtyReads() {
+        pool.setTransactionIsolation("TRANSACTION_READ_UNCOMMITTED");
+        shop().run(context -> transactionOf(context).executeWithoutResult(status -> {
+            status.setRollbackOnly();
+            context.getBean(Jobs.class).send(new Mail("uncommitted"));
+            // A drain sweeps first, and in another thread it has no transaction of its own.
+            CompletableFuture.runAsync(context.getBean(Jobs.class)
+                            .newWorker()
+                            .task(Mail.class, (task, job) -> "ran")::drain)
+                    .join();
+            assertThat(mails(JobState.DONE)).isEmpty();
+        }));
+    }
+
+    @Test
+    void aSingleConnectionIsNeverShared() {
+        try (var single = new SingleConnectionDataSource("jdbc:h2:mem:", true)) {
+            application()
+                    .withConfiguration(AutoConfigurations.of(KeptlogOutboxAutoConfiguration.class))
+                    .withBean(DataSource.class, () -> single)
+                    .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(single))
+                    .run(context -> {
+                        assertThatIllegalStateException()
+                                .isThrownBy(() -> transactionOf(context)
+                                        .execute(status ->
+                                                context.getBean(Jobs.class).send(new Mail("unsent"))))
+                                .withMessageContaining("SingleConnectionDataSource");
+                        await().atMost(PATIENCE).untilAsserted(() -> assertThat(
+                                        context.getBean(Outbox.class).status().error())
+                                .contains("needs a pool"));
+                    });
+        }
     }
 
     @Test

@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
 final class OutboxDatabase implements OutboxTable.Access {
     private final DataSource dataSource;
     private volatile @Nullable OutboxDialect dialect;
+    /** Asking costs a statement, so one connection answers for the whole pool. */
+    private volatile boolean mayReadDirty = true;
 
     OutboxDatabase(DataSource dataSource) {
         this.dataSource = dataSource;
@@ -27,7 +29,7 @@ final class OutboxDatabase implements OutboxTable.Access {
                 connection.setAutoCommit(true);
             }
             try {
-                return work.run(tableOn(connection));
+                return runOnCommittedRows(connection, work);
             } finally {
                 if (wasManual && !connection.isClosed()) {
                     connection.setAutoCommit(false);
@@ -35,6 +37,22 @@ final class OutboxDatabase implements OutboxTable.Access {
             }
         } catch (SQLException e) {
             throw explained(e);
+        }
+    }
+
+    /** In a pool that allows dirty reads, the relay would send the jobs of a transaction that may still roll back. */
+    private <T> T runOnCommittedRows(Connection connection, Work<T> work) throws SQLException {
+        if (!mayReadDirty || connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED) {
+            mayReadDirty = false;
+            return work.run(tableOn(connection));
+        }
+        connection.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
+        try {
+            return work.run(tableOn(connection));
+        } finally {
+            if (!connection.isClosed()) {
+                connection.setTransactionIsolation(Connection.TRANSACTION_READ_UNCOMMITTED);
+            }
         }
     }
 
