@@ -29,9 +29,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -235,23 +234,35 @@ class ClientJobsTest extends ClientFixture {
     @Test
     void concurrentSendsAndWaitsShareRequests() throws Exception {
         billing.pause();
-        var allWait = new CountDownLatch(300);
-        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-            List<Future<Invoice>> results = renders(100, 400).stream()
-                    .map(task -> threads.submit(() -> {
-                        JobHandle<Invoice> job = jobs.send(task, SendOptions.expires(Duration.ofHours(1)));
-                        allWait.countDown();
-                        return job.result(PATIENCE);
-                    }))
-                    .toList();
-            allWait.await();
-            assertThat(proxy.count("/events") + proxy.count("/calls")).isLessThan(150);
-            proxy.next("/jobs/lookup", proxy.loseReply(), FaultyProxy.refuse(503, "shutting_down", 0));
-            work();
-            billing.resume();
-            for (int index = 0; index < results.size(); index++) {
-                assertThat(results.get(index).get().order()).isEqualTo(100 + index);
-            }
+        var sendsMayGo = new CountDownLatch(1);
+        var waitsMayGo = new CountDownLatch(1);
+        for (int request = 0; request < 9; request++) {
+            proxy.next("/events", proxy.holdUntil(sendsMayGo, proxy::pass));
+            proxy.next("/calls", proxy.holdUntil(sendsMayGo, proxy::pass));
+            proxy.next("/jobs/lookup", proxy.holdUntil(waitsMayGo, request == 0 ? proxy.loseReply() : proxy::pass));
+        }
+        var sent = new CountDownLatch(300);
+        List<FutureTask<Invoice>> results = renders(100, 400).stream()
+                .map(task -> new FutureTask<>(() -> {
+                    JobHandle<Invoice> job = jobs.send(task, SendOptions.expires(Duration.ofHours(1)));
+                    sent.countDown();
+                    return job.result(PATIENCE);
+                }))
+                .toList();
+        List<Thread> threads = results.stream().map(Thread::startVirtualThread).toList();
+        BooleanSupplier allWait = () -> threads.stream().allMatch(one -> one.getState() == Thread.State.TIMED_WAITING);
+
+        until(allWait);
+        sendsMayGo.countDown();
+        sent.await();
+        assertThat(proxy.count("/events") + proxy.count("/calls")).isLessThan(20);
+        until(allWait);
+        assertThat(proxy.count("/jobs/lookup")).isLessThanOrEqualTo(8);
+        waitsMayGo.countDown();
+        work();
+        billing.resume();
+        for (int index = 0; index < results.size(); index++) {
+            assertThat(results.get(index).get().order()).isEqualTo(100 + index);
         }
     }
 
