@@ -2,6 +2,7 @@
 import { KeptlogError } from "../errors.js";
 import { withoutNewTrace } from "../tracing.js";
 import { type NodePool, type Pool, poolBeside, type Queryable, rowsOf } from "./database.js";
+import type { OutboxHealth } from "./outbox.js";
 import { type Kind, type NewRow, type Row, timeOf } from "./rows.js";
 
 export const TABLE_SQL = `CREATE TABLE IF NOT EXISTS keptlog_outbox (
@@ -20,17 +21,6 @@ export const TABLE_SQL = `CREATE TABLE IF NOT EXISTS keptlog_outbox (
 CREATE INDEX IF NOT EXISTS keptlog_outbox_tx ON keptlog_outbox (tx);
 CREATE INDEX IF NOT EXISTS keptlog_outbox_subject ON keptlog_outbox (subject) WHERE subject IS NOT NULL;
 `;
-
-/** What waits in the table, from all processes. */
-export interface OutboxHealth {
-  rows: number;
-  /** How many rows the server has refused. */
-  refused: number;
-  /** The seconds since the oldest row was written, or 0. */
-  age: number;
-  /** The reason for one of the refused rows. */
-  error: string | undefined;
-}
 
 /** The ids by which PostgreSQL knows the transaction that has written a row, and the savepoint within it. */
 export interface Origin {
