@@ -241,8 +241,9 @@ class ClientJobsTest extends ClientFixture {
             proxy.next("/calls", proxy.holdUntil(sendsMayGo, proxy::pass));
             proxy.next("/jobs/lookup", proxy.holdUntil(waitsMayGo, request == 0 ? proxy.loseReply() : proxy::pass));
         }
-        var sent = new CountDownLatch(300);
-        List<FutureTask<Invoice>> results = renders(100, 400).stream()
+        // The shared server refuses more than 40 calls of a user at once, whose repeats would count too.
+        var sent = new CountDownLatch(30);
+        List<FutureTask<Invoice>> results = renders(100, 130).stream()
                 .map(task -> new FutureTask<>(() -> {
                     JobHandle<Invoice> job = jobs.send(task, SendOptions.expires(Duration.ofHours(1)));
                     sent.countDown();
@@ -255,7 +256,7 @@ class ClientJobsTest extends ClientFixture {
         until(allWait);
         sendsMayGo.countDown();
         sent.await();
-        assertThat(proxy.count("/events") + proxy.count("/calls")).isLessThan(20);
+        assertThat(proxy.count("/events") + proxy.count("/calls")).isLessThanOrEqualTo(3);
         until(allWait);
         assertThat(proxy.count("/jobs/lookup")).isLessThanOrEqualTo(8);
         waitsMayGo.countDown();
