@@ -270,13 +270,17 @@ public final class JobIdSearch {
             // have copied it to any queue. Only the group that moved it knows that, and it may have been deleted.
             jobs.addAll(
                     lookup.ofMessage(original.where().topic(), original.where().partition(), original.offset()));
+            // A sender may have given its own id to other messages too, in any topic and at any time.
+            boolean isSenders =
+                    TimedIds.isOfSender(Objects.requireNonNull(wanted.id()).getMostSignificantBits());
             return scan(SearchCursor.forCopies(
                     nowMicros,
-                    original.appendMicros() - micros(OriginalSearch.SKEW_MAX),
+                    isSenders ? 0 : original.appendMicros() - micros(OriginalSearch.SKEW_MAX),
                     original.where().topic().id(),
                     original.where().partitionId(),
                     original.offset(),
-                    jobs.isEmpty()
+                    isSenders
+                            || jobs.isEmpty()
                             || isDeadLetterTopic(original.where().topic().id())
                             || (wanted.idText() != null && wanted.idText().hasMoreThanUuid())));
         }
