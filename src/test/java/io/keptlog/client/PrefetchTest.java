@@ -23,9 +23,19 @@ class PrefetchTest {
     void growsUpToWhatFitsIntoItsTimeAndFallsAtOnce() {
         assertThat(after(3, 1)).isEqualTo(136);
         assertThat(after(50, 1)).isEqualTo(999);
-        assertThat(after(1, 1_000)).isZero();
-        assertThat(after(50, 1_000)).isEqualTo(20);
+        assertThat(after(1, 1_000)).isEqualTo(20);
         assertThat(after(50, 11_000)).isZero();
+    }
+
+    @Test
+    void claimsThatNoThreadGetsToEndPrefetchingStepByStep() {
+        after(50, 1);
+        prefetch.claimWasLate();
+        assertThat(prefetch.count(0)).isEqualTo(499);
+        for (int i = 0; i < 9; i++) {
+            prefetch.claimWasLate();
+        }
+        assertThat(prefetch.count(0)).isZero();
     }
 
     @Test

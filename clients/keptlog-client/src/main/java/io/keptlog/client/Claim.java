@@ -3,6 +3,7 @@ package io.keptlog.client;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /** The jobs of one partition that have come in one reply, and share a lease. */
@@ -28,8 +29,12 @@ final class Claim {
     int unconfirmed;
     /** Whether a call has outcomes of this claim that the next ones must not overtake. */
     boolean isReporting;
-    /** How many jobs the worker had handled when this claim arrived. */
-    long handledBefore;
+    /** Set when a thread begins the first of its jobs. */
+    @Nullable
+    Start start;
+
+    /** @param handledBefore how many jobs the worker had handled by then */
+    record Start(long nanos, long handledBefore) {}
 
     /** @param queueLimit the delivery count from which a failure makes a job a dead letter */
     Claim(WorkerContext worker, JsonNode json, List<Event> events, String groupOrder, int queueLimit) {

@@ -42,7 +42,7 @@ final class Dispatcher {
     private final Set<Run> runs = new LinkedHashSet<>();
     /** The sum of their loads. */
     private int busy;
-    /** How many jobs have been admitted and have ended. */
+    /** How many jobs have reached the handler in runs that have ended. */
     private long handled;
 
     private @Nullable Alone alone;
@@ -260,7 +260,6 @@ final class Dispatcher {
 
     private void receive(Claim claim, long nowNanos) {
         leases.add(claim);
-        claim.handledBefore = handled;
         // A crash does not count for a prefetched job, so one that may run only once must come in an ordinary claim.
         boolean hasSingleTry = worker.runsHooks() && claim.jobs.stream().anyMatch(job -> job.tries.limit() == 1);
         if (hasSingleTry) {
@@ -294,17 +293,26 @@ final class Dispatcher {
     private void handle(Run run) {
         long startNanos = System.nanoTime();
         int jobs = 0;
+        begins(run.claim, startNanos);
         try {
             jobs = run.run();
         } finally {
             long nowNanos = System.nanoTime();
             synchronized (this) {
                 if (jobs > 0) {
+                    handled += jobs;
                     source.prefetch.handled(jobs, nowNanos - startNanos);
                 }
                 collect(run, nowNanos);
                 step(nowNanos);
             }
+        }
+    }
+
+    /** The worker's speed is measured from here, because on a busy machine, waking a thread can take longer than all the jobs. */
+    private synchronized void begins(Claim claim, long nowNanos) {
+        if (claim.start == null) {
+            claim.start = new Claim.Start(nowNanos, handled);
         }
     }
 
@@ -365,10 +373,15 @@ final class Dispatcher {
         }
         source.add(ended);
         Claim claim = run.claim;
-        handled += ended.getFirst().admittedAs == null ? 0 : ended.size();
         claim.withoutOutcome -= ended.size();
-        if (claim.withoutOutcome == 0) {
-            source.prefetch.claimEnded(handled - claim.handledBefore, nowNanos - claim.arrivedNanos);
+        if (claim.withoutOutcome > 0) {
+            return;
+        }
+        if (claim.start != null) {
+            source.prefetch.claimEnded(handled - claim.start.handledBefore(), nowNanos - claim.start.nanos());
+        }
+        if (claim.isPrefetched && nowNanos - claim.arrivedNanos >= Prefetch.HOLD_NANOS) {
+            source.prefetch.claimWasLate();
         }
     }
 

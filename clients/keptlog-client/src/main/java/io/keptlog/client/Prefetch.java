@@ -45,10 +45,15 @@ final class Prefetch {
         jobNanos = Math.max(sample, (jobNanos + sample) / 2);
     }
 
-    /** Records that the worker has handled so many jobs between the arrival of a claim and the end of its last job. */
+    /** Records that the worker has handled so many jobs between the start of a claim and the end of its last job. */
     void claimEnded(long jobs, long elapsedNanos) {
         inTime = jobs * CLAIM_NANOS / Math.max(1, elapsedNanos);
-        limit = elapsedNanos < HOLD_NANOS ? Math.clamp(jobs == 1 ? 1 : GROWTH * jobs, limit, JOBS_MAX) : 0;
+        limit = Math.clamp(jobs == 1 ? 1 : GROWTH * jobs, limit, JOBS_MAX);
+    }
+
+    /** Records that a prefetched claim has taken longer than its jobs may wait. One pause of the machine must not end prefetching. */
+    void claimWasLate() {
+        limit = Math.min(limit, inTime) / 2;
     }
 
     /** Begins without prefetching again. Call it when the worker was idle, because the next jobs may be slower. */
