@@ -1,22 +1,28 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures a task library beside its peers on Redis: bench/tasks.py LANGUAGE [--tables times rates] [--sizes 1 0.2] [--rounds 3]
+"""Measures a task library beside its peers: bench/tasks.py LANGUAGE [--tables times rates] [--sizes 1 0.2] [--rounds 3]
 
 Keptlog syncs every job, acknowledgement and result. The table "times" has the work that applications do, such as jobs that wait or fail, beside
 the fastest peer on a Redis with "appendfsync always". Each of its loads gets a new queue, and runs once for each of the sizes. The table "rates"
-has jobs that return at once, beside all peers, and also on a Redis with "everysec".
+has jobs that return at once, beside all peers, and also on a Redis with "everysec". Java's peers run on a PostgreSQL that syncs, and both are in
+both tables.
 
-Each table is printed twice. "Cold" is one round on servers that have just started. Keptlog then gets a warm-up for its JIT compiler, and "warm"
-has the medians of the further rounds, in which the sides take turns. A ratio compares Keptlog with the best peer of the same round.
+Each table is printed twice. "Cold" is one round on servers that have just started. Keptlog then gets a warm-up for its JIT compiler, as does
+each of Java's peers. "Warm" has the medians of the further rounds, in which the sides take turns.
+A ratio compares Keptlog with the best peer of the same round.
 
-Each side is a program that gets its name as an argument, and a peer also gets REDIS_URL. It reads lines of the form "LOAD AMOUNT", and answers
-each with one number. For "times", the amount is a number of jobs, and the answer is in milliseconds. For "rates", the amount is in seconds.
+Each side is a program that gets its name as an argument, and a peer also gets REDIS_URL or the PG* variables. It reads lines of the form
+"LOAD AMOUNT", and answers each with one number, or with NaN if it lacks the feature. For "times", the amount is a number of jobs, and the answer is in
+milliseconds. For "rates", the amount is in seconds.
 
-Needs target/keptlog.jar, redis-server on the PATH, and an otherwise idle machine. KEPTLOG_TEST_COMMAND names another launcher than bin/keptlog.
+Needs target/keptlog.jar, redis-server on the PATH or, for Java, Maven and PostgreSQL's programs, and an otherwise idle machine.
+KEPTLOG_TEST_COMMAND names another launcher than bin/keptlog.
 """
 import argparse
 import contextlib
+import math
 import os
+import runpy
 import shlex
 import shutil
 import signal
@@ -26,22 +32,28 @@ import subprocess
 import sys
 import tempfile
 import time
+import zipfile
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, NamedTuple
+
+import kafka
+import run
 
 TOP = Path(__file__).resolve().parent.parent
 # The server would take this variable for a misspelled setting.
 LAUNCHER = shlex.split(os.environ.pop("KEPTLOG_TEST_COMMAND", "")) or [str(TOP / "bin/keptlog")]
 SYNCS = ("always", "everysec")
 START_SECONDS = 120
+# The libraries in the server's jar that the Java client needs.
+JAVA_CLIENT_NEEDS = ("jackson-core-3", "jackson-databind-3", "jackson-annotations", "httpcore5", "lz4-java", "zstd-jni", "jspecify")
 
 
 class Load(NamedTuple):
     name: str
     title: str
     amount: float
-    # The ratio that Keptlog should reach against the best peer on "always", or a note.
+    # The ratio that Keptlog should reach against the best peer that syncs, or a note.
     aim: str = ""
     is_rate: bool = False
 
@@ -53,29 +65,44 @@ Round = dict[str, dict[Load, float]]
 class Language(NamedTuple):
     # Installs what the measured programs need, and returns the command that starts one.
     install: Callable[[], list[str]]
-    # The first peer is the fastest, and the only one in the table "times".
+    # On Redis, the first peer is the fastest, and the only one in the table "times".
     peers: tuple[str, ...]
     times: tuple[Load, ...]
     senders: int
+    on_postgres: bool = False
+    # The aims for the table "rates", each after the name of its load.
+    aims: tuple[tuple[str, str], ...] = ()
 
 
-def install_python() -> list[str]:
+def install_python(program: str = "tasks_python.py", peers: tuple[str, ...] = ("celery[redis]==5.7.0", "dramatiq[redis]==2.2.1")) -> list[str]:
     python = TOP / "target/bench-python/bin/python"
     if not python.exists():
         subprocess.run([sys.executable, "-m", "venv", python.parent.parent], check=True)
-    subprocess.run([python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "-e", TOP / "clients/python",
-                    "celery[redis]==5.7.0", "dramatiq[redis]==2.2.1"], check=True)
-    return [str(python), str(TOP / "bench/tasks_python.py")]
+    subprocess.run([python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "-e", TOP / "clients/python", *peers], check=True)
+    return [str(python), str(TOP / "bench" / program)]
 
 
-def install_typescript() -> list[str]:
+def install_typescript(program: str = "tasks_typescript.mjs", peers: tuple[str, ...] = ("bullmq@6.9.0", "ioredis@6.2.0")) -> list[str]:
     home, library = TOP / "target/bench-typescript", TOP / "clients/typescript"
     home.mkdir(exist_ok=True)
     subprocess.run([TOP / "checks/typescript.sh", "install"], check=True)
     subprocess.run(["node", library / "build.js"], check=True)
-    subprocess.run(["npm", "install", "--prefix", home, "--ignore-scripts", "--no-audit", "--no-fund", "--silent", library, "bullmq@6.9.0", "ioredis@6.2.0"], check=True)
+    subprocess.run(["npm", "install", "--prefix", home, "--ignore-scripts", "--no-audit", "--no-fund", "--silent", library, *peers], check=True)
     # The program finds these packages only if it lies beside them.
-    return ["node", str(shutil.copy(TOP / "bench/tasks_typescript.mjs", home))]
+    return ["node", str(shutil.copy(TOP / "bench" / program, home))]
+
+
+def install_java(program: str = "TaskLoads") -> list[str]:
+    """Compiles the loads with the client of target/keptlog.jar."""
+    home = TOP / "target/bench-java"
+    if home.exists():
+        shutil.rmtree(home)
+    with zipfile.ZipFile(TOP / "target/keptlog.jar") as jar:
+        jar.extractall(home, [name for name in jar.namelist() if "/io/keptlog/client/" in name or Path(name).name.startswith(JAVA_CLIENT_NEEDS)])
+    classes = home / "BOOT-INF/classes"
+    class_path = f"{classes}:{home}/BOOT-INF/lib/*:{kafka.class_path_of('tasks_java')}"
+    subprocess.run([run.JAVA + "c", "-proc:none", "-cp", class_path, "-d", classes, *(TOP / "bench/tasks_java").glob("*.java")], check=True)
+    return [run.JAVA, "-Xmx1g", "--enable-native-access=ALL-UNNAMED", "-cp", class_path, f"io.keptlog.bench.tasks.{program}"]
 
 
 LANGUAGES = {
@@ -102,16 +129,22 @@ LANGUAGES = {
         Load("replace", "send {} replacing jobs, a hundred for each name, and run the survivors", 100_000, "0.5"),
         Load("batches", "send and run {} jobs in batches of 1,000, each with a last job", 100_000, "0.5"),
     ), 64),
+    "java": Language(install_java, ("db-scheduler", "JobRunr"), (
+        Load("wait", "{} jobs that wait 50 ms, 200 at a time", 4_000, "1,100 ms"),
+        Load("few", "{} jobs that wait 20 ms, 10 at a time", 500, "1,100 ms"),
+        Load("fail", "{} jobs that throw", 2_000),
+        Load("quick", "{} jobs that return at once, 16 at a time", 5_000, "0.2"),
+        Load("wide", "the same {}, 100 at a time", 5_000, "0.2"),
+    ), 16, on_postgres=True, aims=(("many", "2"), ("drain", "5"), ("latency", "1.0"))),
 }
 
 
 def loads_of(table: str, language: Language, options: argparse.Namespace) -> list[Load]:
     if table == "rates":
         # The first two loads leave the backlog for the third.
-        return [Load("one", "one sender, jobs a second", options.seconds, is_rate=True),
-                Load("many", f"{language.senders} senders, jobs a second", options.seconds, is_rate=True),
-                Load("drain", "one worker process drains a backlog, jobs a second", options.seconds, is_rate=True),
-                Load("latency", "from a send to its result, ms", options.seconds)]
+        titles = {"one": "one sender, jobs a second", "many": f"{language.senders} senders, jobs a second",
+                  "drain": "one worker process drains a backlog, jobs a second", "latency": "from a send to its result, ms"}
+        return [Load(name, title, options.seconds, dict(language.aims).get(name, ""), is_rate=name != "latency") for name, title in titles.items()]
     chosen = [load for load in language.times if load.name in (options.loads or [load.name])]
     return [Load(load.name, load.title.format(f"{count:,}"), count, load.aim if size == 1 else "")
             for size in options.sizes for load in chosen for count in [max(1, round(size * load.amount))]]
@@ -133,8 +166,8 @@ def end(process: subprocess.Popen[str]) -> None:
     process.wait()
 
 
-def serve(stack: contextlib.ExitStack, home: Path, command: list[str], variables: dict[str, str]) -> int:
-    """Starts a server in a new directory, and returns the port that has replaced PORT in its command."""
+def serve(stack: contextlib.ExitStack, home: Path, command: list[str], variables: dict[str, str]) -> tuple[int, int]:
+    """Starts a server in a new directory, and returns its process id and the port that has replaced PORT in its command."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
     home.mkdir()
@@ -146,7 +179,19 @@ def serve(stack: contextlib.ExitStack, home: Path, command: list[str], variables
         if server.poll() is not None or time.monotonic() > deadline:
             raise SystemExit(f"A server has not started. Its log ends with:\n{log.read_text()[-2000:]}")
         time.sleep(0.1)
-    return port
+    return server.pid, port
+
+
+def start_keptlog(stack: contextlib.ExitStack, home: Path) -> tuple[int, dict[str, str]]:
+    """Returns the server's process id, and the variables for its clients."""
+    pid, port = serve(stack, home / "keptlog", [*LAUNCHER, "--server.address=127.0.0.1", "--server.port=PORT"],
+                      {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
+    return pid, {"KEPTLOG_CLIENT_URL": f"http://127.0.0.1:{port}", "KEPTLOG_CLIENT_USERNAME": "root", "KEPTLOG_CLIENT_PASSWORD": "root-pass-1"}
+
+
+def start_postgres(stack: contextlib.ExitStack) -> Any:
+    """Returns a Database of checks/postgres.py that syncs to the same disk as Keptlog."""
+    return stack.enter_context(runpy.run_path(str(TOP / "checks/postgres.py"))["postgres"](synced_in=TOP / "target"))
 
 
 class Side:
@@ -157,21 +202,25 @@ class Side:
         with log.open("w") as errors:
             self.process = spawn(stack, command, variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
 
-    def measure(self, load: Load) -> float:
+    def ask(self, line: str) -> list[float]:
         assert self.process.stdin and self.process.stdout
-        print(load.name, load.amount, file=self.process.stdin, flush=True)
+        print(line, file=self.process.stdin, flush=True)
         if not (answer := self.process.stdout.readline()):
-            raise SystemExit(f"{self.process.args!r} has ended during the load '{load.name}'. Its log ends with:\n{self.log.read_text()[-2000:]}")
-        return float(answer)
+            raise SystemExit(f"{self.process.args!r} has ended during '{line}'. Its log ends with:\n{self.log.read_text()[-4000:]}")
+        return [float(word) for word in answer.split()]
+
+    def measure(self, load: Load) -> float:
+        return self.ask(f"{load.name} {load.amount}")[0]
 
 
 def start_sides(stack: contextlib.ExitStack, home: Path, language: Language) -> dict[str, Side]:
     command = language.install()
-    port = serve(stack, home / "keptlog", [*LAUNCHER, "--server.address=127.0.0.1", "--server.port=PORT"],
-                 {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
-    sides = {"Keptlog": {"KEPTLOG_CLIENT_URL": f"http://127.0.0.1:{port}", "KEPTLOG_CLIENT_USERNAME": "root", "KEPTLOG_CLIENT_PASSWORD": "root-pass-1"}}
-    for sync in SYNCS:
-        port = serve(stack, home / sync, ["redis-server", "--bind", "127.0.0.1", "--port", "PORT", "--save", "", "--appendonly", "yes", "--appendfsync", sync], {})
+    sides = {"Keptlog": start_keptlog(stack, home)[1]}
+    if language.on_postgres:
+        postgres = start_postgres(stack)
+        sides |= {peer: postgres.create(f"peer_{number}").variables() for number, peer in enumerate(language.peers)}
+    for sync in () if language.on_postgres else SYNCS:
+        _, port = serve(stack, home / sync, ["redis-server", "--bind", "127.0.0.1", "--port", "PORT", "--save", "", "--appendonly", "yes", "--appendfsync", sync], {})
         for database, peer in enumerate(language.peers):
             sides[f"{peer} `{sync}`"] = {"REDIS_URL": f"redis://127.0.0.1:{port}/{database}"}
     return {title: Side(stack, [*command, title.split()[0].lower()], variables, home / f"side-{number}.log")
@@ -185,19 +234,24 @@ def play(sides: dict[str, Side], loads: list[Load]) -> Round:
 
 
 def number(value: float) -> str:
+    if math.isnan(value):
+        return ""
     return f"{value:,.0f}" if value >= 100 else f"{value:.1f}" if value >= 10 else f"{value:.2f}"
 
 
 def report(title: str, rounds: list[Round]) -> None:
     sides, loads = list(rounds[0]), list(rounds[0]["Keptlog"])
-    syncs = [sync for sync in SYNCS if any(sync in side for side in sides)]
-    rows = [["load", *sides, *(f"ratio to `{sync}`" for sync in syncs), "aim"]]
+    # Each column of ratios has its own peers.
+    columns = {f"ratio to `{sync}`": peers for sync in SYNCS if (peers := [side for side in sides if sync in side])} or {"ratio": sides[1:]}
+    rows = [["load", *sides, *columns, "aim"]]
     rows.append(["---"] * len(rows[0]))
     for load in loads:
         row = [load.title, *(number(statistics.median(figures[side][load] for figures in rounds)) for side in sides)]
         best = max if load.is_rate else min
-        for sync in syncs:
-            ratios = [figures["Keptlog"][load] / best(figures[side][load] for side in sides if sync in side) for figures in rounds]
+        for peers in columns.values():
+            # A figure is NaN for a feature that the peer lacks, and can be 0 in a tiny run.
+            ratios = [figures["Keptlog"][load] / best((figures[peer][load] for peer in peers if figures[peer][load] > 0), default=math.nan)
+                      for figures in rounds]
             row.append(number(statistics.median(ratios)) + (f" ({number(min(ratios))} to {number(max(ratios))})" if len(ratios) > 1 else ""))
         rows.append([*row, load.aim])
     print(title, "", *(f"| {' | '.join(row)} |" for row in rows), "", sep="\n", flush=True)
@@ -211,7 +265,7 @@ def main() -> None:
     parser.add_argument("--sizes", nargs="+", type=float, default=[1, 0.2], help="factors for the numbers of jobs in the table 'times'")
     parser.add_argument("--seconds", type=float, default=1, help="for each load of the table 'rates'")
     parser.add_argument("--rounds", type=int, default=3, help="after the warm-up")
-    parser.add_argument("--warm-up", type=float, default=40, help="in seconds")
+    parser.add_argument("--warm-up", type=float, default=40, help="in seconds, for each side that gets one")
     options = parser.parse_args()
     language = LANGUAGES[options.language]
     if unknown := set(options.loads or ()) - {load.name for load in language.times}:
@@ -221,14 +275,15 @@ def main() -> None:
     (TOP / "target").mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory(dir=TOP / "target") as home, contextlib.ExitStack() as stack:
         everybody = start_sides(stack, Path(home), language)
-        two = {title: everybody[title] for title in ("Keptlog", f"{language.peers[0]} `always`")}
-        tables = {table: (two if table == "times" else everybody, loads_of(table, language, options)) for table in options.tables}
+        fastest = everybody if language.on_postgres else {title: everybody[title] for title in ("Keptlog", f"{language.peers[0]} `always`")}
+        tables = {table: (fastest if table == "times" else everybody, loads_of(table, language, options)) for table in options.tables}
         for table, (sides, loads) in tables.items():
             report(f"Cold {table}:", [play(sides, loads)])
-        warm = time.monotonic() + options.warm_up
-        while time.monotonic() < warm:
-            for _, loads in tables.values():
-                play({"Keptlog": everybody["Keptlog"]}, loads)
+        for title in everybody if options.language == "java" else ["Keptlog"]:
+            warm = time.monotonic() + options.warm_up
+            while time.monotonic() < warm:
+                for _, loads in tables.values():
+                    play({title: everybody[title]}, loads)
         for table, (sides, loads) in tables.items():
             if rounds := [play(sides, loads) for _ in range(options.rounds)]:
                 report(f"Warm {table}:", rounds)

@@ -25,6 +25,7 @@ PATIENCE_SECONDS = 300
 class Database(NamedTuple):
     programs: Path
     port: int
+    pid: int
     name: str = "postgres"
 
     def variables(self) -> dict[str, str]:
@@ -41,21 +42,23 @@ class Database(NamedTuple):
 
 
 @contextlib.contextmanager
-def postgres() -> Iterator[Database]:
+def postgres(synced_in: Path | None = None) -> Iterator[Database]:
+    """A test's server does not sync. A benchmark's does, has more memory, and keeps its data below the directory `synced_in`."""
+    settings = ["-c", "fsync=on", "-c", "synchronous_commit=on", "-c", "shared_buffers=512MB", "-c", "max_wal_size=4GB"] if synced_in else ["-F"]
     found = shutil.which("initdb") or max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
     if found is None:
         sys.exit("PostgreSQL's initdb is missing. On Debian: apt-get install postgresql")
     programs = Path(found).resolve().parent
     # PostgreSQL refuses to run as root.
     user = "nobody" if os.geteuid() == 0 else None
-    with tempfile.TemporaryDirectory() as data, tempfile.NamedTemporaryFile("a") as log:
+    with tempfile.TemporaryDirectory(dir=synced_in) as data, tempfile.NamedTemporaryFile("a") as log:
         if user:
             shutil.chown(data, user)
         subprocess.run([programs / "initdb", "--no-sync", "--auth=trust", f"--username={USER}", "--locale=C", "--encoding=UTF8", data],
                        cwd=data, user=user, stdout=subprocess.DEVNULL, timeout=PATIENCE_SECONDS, check=True)
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
-        server = subprocess.Popen([programs / "postgres", "-D", data, "-h", "127.0.0.1", "-p", str(port), "-k", "", "-F", "-N", "200"],
+        server = subprocess.Popen([programs / "postgres", "-D", data, "-h", "127.0.0.1", "-p", str(port), "-k", "", "-N", "200", *settings],
                                   cwd=data, user=user, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         try:
             deadline = time.monotonic() + PATIENCE_SECONDS
@@ -63,7 +66,7 @@ def postgres() -> Iterator[Database]:
                 if server.poll() is not None or time.monotonic() > deadline:
                     sys.exit(f"PostgreSQL has not started:\n{said}")
                 time.sleep(0.05)
-            yield Database(programs, port)
+            yield Database(programs, port, server.pid)
         finally:
             # SIGKILL would leave its shared memory behind.
             server.send_signal(signal.SIGQUIT)
