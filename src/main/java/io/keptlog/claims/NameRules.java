@@ -228,7 +228,8 @@ final class NameRules {
     int cancel(ByteString id, long beforeOffset, boolean dryRun) {
         long[] waiting = index.all(id).stream()
                 .mapToLong(Entry::offset)
-                .filter(offset -> offset < beforeOffset && !require(offset).phase.isRunning())
+                .filter(offset ->
+                        offset < beforeOffset && !require(offset).phase.isRunning())
                 .toArray();
         if (!dryRun) {
             ends.end(OffsetRanges.of(waiting), JobEnds.Cause.SKIPPED);

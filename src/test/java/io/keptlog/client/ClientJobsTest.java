@@ -63,13 +63,18 @@ class ClientJobsTest extends ClientFixture {
     /** Renders each order, but rejects the order 13 and has no usable result for the order 14. */
     private void work() {
         assertThat(billing.counts().complete()).isTrue();
-        var unused = direct.newWorker(stream, "billing", "billing").concurrency(4).start(event -> {
-            long order = JsonMapper.shared().readTree(event.payload()).path("order").asLong(0);
-            if (order == 13) {
-                throw new RejectException("This order is unlucky.");
-            }
-            event.job().setResult(order == 14 ? "x".repeat(70_000) : new Invoice(order, 950));
-        });
+        var unused = direct.newWorker(stream, "billing", "billing")
+                .concurrency(4)
+                .start(event -> {
+                    long order = JsonMapper.shared()
+                            .readTree(event.payload())
+                            .path("order")
+                            .asLong(0);
+                    if (order == 13) {
+                        throw new RejectException("This order is unlucky.");
+                    }
+                    event.job().setResult(order == 14 ? "x".repeat(70_000) : new Invoice(order, 950));
+                });
     }
 
     private static List<Render> renders(long from, long to) {
@@ -108,7 +113,10 @@ class ClientJobsTest extends ClientFixture {
         assertThat(status.key()).isEqualTo("acme");
         assertThat(status.arguments(Note.class)).isEqualTo(note);
         assertThat(status.dueAt()).isAfter(Instant.now().plusSeconds(3_000));
-        assertThat(direct.admin().group(stream, "billing", "billing").orElseThrow().options())
+        assertThat(direct.admin()
+                        .group(stream, "billing", "billing")
+                        .orElseThrow()
+                        .options())
                 .containsEntry("max_deliveries", "3")
                 .containsEntry("fair", "true");
     }
@@ -144,7 +152,8 @@ class ClientJobsTest extends ClientFixture {
     void aNameFindsReplacesAndCancelsItsJob() {
         JobHandle<Invoice> replaced = jobs.send(new Render(1), LATER.withReplace("order"));
         JobHandle<Invoice> survivor = jobs.send(new Render(2), SendOptions.replace("order"));
-        JobHandle<Invoice> keyed = jobs.send(new Render(3), LATER.withUnique("other").withKey("acme"));
+        JobHandle<Invoice> keyed =
+                jobs.send(new Render(3), LATER.withUnique("other").withKey("acme"));
         work();
         assertThat(replaced.result(PATIENCE).order()).isEqualTo(2);
         assertThat(replaced.status().gaveWayTo()).isEqualTo(survivor.id());
@@ -175,7 +184,8 @@ class ClientJobsTest extends ClientFixture {
 
     @Test
     void aSendThatGivesUpSaysWhetherItsJobMayBeStored() {
-        try (KeptlogClient hasty = asRoot(proxy.url()).retryTimeout(Duration.ZERO).build()) {
+        try (KeptlogClient hasty =
+                asRoot(proxy.url()).retryTimeout(Duration.ZERO).build()) {
             Jobs once = hasty.newJobs().stream(stream).build();
             once.send(new Render(1), LATER);
             proxy.next("/events", FaultyProxy.refuse(504, "timeout", 0));

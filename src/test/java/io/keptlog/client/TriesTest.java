@@ -41,7 +41,8 @@ class TriesTest {
     void aTasksBackOffDoublesUpToTheQueuesLimit() {
         assertThat(tries(0, false, 3, 9_000).afterFailure(FAILURE).delay())
                 .isBetween(SECOND.multipliedBy(4), SECOND.multipliedBy(5));
-        assertThat(tries(0, false, 5_000, 9_000).afterFailure(FAILURE).delay()).isBetween(MINUTE, MINUTE.plusSeconds(12));
+        assertThat(tries(0, false, 5_000, 9_000).afterFailure(FAILURE).delay())
+                .isBetween(MINUTE, MINUTE.plusSeconds(12));
     }
 
     @Test

@@ -89,7 +89,8 @@ final class Backlog {
         } else if (lag == blocked) {
             throw new Impossible("The group has only " + Output.count(blocked, "dead letter") + " left." + SEE_MORE);
         } else if (emptyClaims - blockedAt > 1) {
-            // The worker has waited for a whole second since then and got nothing, so the group was not just between two claims.
+            // The worker has waited for a whole second since then and got nothing, so the group was not just between
+            // two claims.
             throw stuck(lag, "it is blocked by " + Output.count(blocked, "dead letter"));
         }
         return false;

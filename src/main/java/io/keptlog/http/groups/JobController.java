@@ -198,10 +198,7 @@ public class JobController {
         return new BoundReply(bound.text());
     }
 
-    record WaitingJobs(
-            @Nullable String name,
-            @Nullable String task,
-            @Nullable String bound) {}
+    record WaitingJobs(@Nullable String name, @Nullable String task, @Nullable String bound) {}
 
     record CancelledReply(long count) {}
 

@@ -172,7 +172,9 @@ public final class JobIdSearch {
         }
         try (var questions = new PartitionQuestions(openCalls, isRemote(partitions))) {
             return near.and(new StraySearch(ofSenders, questions, new StraySources())
-                    .run(partitions.stream().filter(where -> !near.hasFailed(where)).toList()));
+                    .run(partitions.stream()
+                            .filter(where -> !near.hasFailed(where))
+                            .toList()));
         }
     }
 

@@ -62,7 +62,8 @@ final class OriginalSearch {
      */
     record Result(Map<UUID, Original> found, List<Failure> failures, @Nullable TopicPartition timedOutIn) {
         boolean hasFailed(TopicPartition where) {
-            return failures.stream().anyMatch(failure -> failure.where.partition().equals(where.partition()));
+            return failures.stream()
+                    .anyMatch(failure -> failure.where.partition().equals(where.partition()));
         }
 
         /** Adds what a further search for some of the missing ids has brought. */

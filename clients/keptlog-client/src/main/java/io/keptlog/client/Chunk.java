@@ -98,7 +98,8 @@ final class Chunk extends Run {
         Tries tries = job.tries;
         if (tries.rules().isKnown()) {
             // The claim's flag outlasts a job that is put off, which replaces the reason.
-            if (claim.leaseExpired && (tries.hasFailedForGood() || tries.lastReason().contains("lease"))) {
+            if (claim.leaseExpired
+                    && (tries.hasFailedForGood() || tries.lastReason().contains("lease"))) {
                 tellOfFailure(job, new KeptlogException("lease_expired", 0, CRASHED, null));
             }
             if (tries.isSpent()) {

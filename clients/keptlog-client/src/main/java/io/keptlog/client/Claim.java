@@ -48,10 +48,8 @@ final class Claim {
         withoutOutcome = events.size();
         unconfirmed = events.size();
         JsonNode reasons = json.path("last_reasons");
-        List<Long> failedForGood = json.path("failed_for_good")
-                .valueStream()
-                .map(JsonNode::asLong)
-                .toList();
+        List<Long> failedForGood =
+                json.path("failed_for_good").valueStream().map(JsonNode::asLong).toList();
         jobs = new ArrayList<>(events.size());
         for (Event event : events) {
             var tries = new Tries(

@@ -21,7 +21,10 @@ enum CrashRisk {
         // A crash does not count for prefetched jobs.
         return run.claim.isPrefetched
                 ? NONE
-                : run.jobs.stream().map(CrashRisk::of).max(Comparator.naturalOrder()).orElseThrow();
+                : run.jobs.stream()
+                        .map(CrashRisk::of)
+                        .max(Comparator.naturalOrder())
+                        .orElseThrow();
     }
 
     private static CrashRisk of(ClaimedJob job) {

@@ -77,8 +77,10 @@ final class Dispatcher {
         this.worker = worker;
         this.fetcher = fetcher;
         this.requests = new WorkRequests(worker, fetcher);
-        this.handlerThreads = task -> handlerThreads.execute(() -> worker.notifier().guard(task));
-        this.requestThreads = task -> requestThreads.execute(() -> worker.notifier().guard(task));
+        this.handlerThreads =
+                task -> handlerThreads.execute(() -> worker.notifier().guard(task));
+        this.requestThreads =
+                task -> requestThreads.execute(() -> worker.notifier().guard(task));
         source = new Source(worker);
         leases = new Leases(worker, requests, this.requestThreads);
     }
@@ -184,8 +186,9 @@ final class Dispatcher {
             if (work.hasAsked() || !call.jobs.isEmpty()) {
                 worker.notifier().succeeded();
             }
-            work.claims().forEach(claim -> claim.gaps.forEach(gap -> worker.notifier()
-                    .tell(listener -> listener.onGap(gap))));
+            work.claims()
+                    .forEach(claim ->
+                            claim.gaps.forEach(gap -> worker.notifier().tell(listener -> listener.onGap(gap))));
             return work;
         } catch (IOException e) {
             // If the call had outcomes, they may be at fault. The next call without any tells.

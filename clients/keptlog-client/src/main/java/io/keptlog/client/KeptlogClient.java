@@ -207,8 +207,7 @@ public final class KeptlogClient implements AutoCloseable {
         public KeptlogClient build() {
             Authenticator login = actAs == null ? authenticator.get() : new ActingAs(actAs, authenticator.get());
             return new KeptlogClient(
-                    new ClientContext(urls, sslContext, login, requestTimeout, retryTimeout, busyTime),
-                    retryTimeout);
+                    new ClientContext(urls, sslContext, login, requestTimeout, retryTimeout, busyTime), retryTimeout);
         }
     }
 }

@@ -63,7 +63,8 @@ final class Leases {
         if (claims.isEmpty() || !worker.alarm().hasCome(dueNanos, nowNanos)) {
             return;
         }
-        dueNanos = nowNanos + claims.stream().mapToLong(Leases::intervalNanos).min().orElseThrow();
+        dueNanos = nowNanos
+                + claims.stream().mapToLong(Leases::intervalNanos).min().orElseThrow();
         worker.alarm().ringBy(dueNanos);
         for (List<Claim> ofPartition : claims.stream()
                 .collect(Collectors.groupingBy(claim -> claim.partition))

@@ -19,7 +19,12 @@ import tools.jackson.databind.util.RawValue;
  * @param onDead whether the task's hook has yet to run, so that the job comes again for it instead of becoming a dead letter
  */
 record Outcome(
-        Kind kind, String reason, String detail, @Nullable Duration delay, @Nullable Duration minDelay, boolean onDead) {
+        Kind kind,
+        String reason,
+        String detail,
+        @Nullable Duration delay,
+        @Nullable Duration minDelay,
+        boolean onDead) {
     /** The outcomes of one request. The server takes 2 MB, and a proxy such as nginx 1 MiB. */
     static final int REQUEST_MAX_BYTES = 768 << 10;
 
@@ -63,9 +68,10 @@ record Outcome(
             case RetryException chosen -> retry.withDelay(chosen.delay());
             case ReturnException back when back.leastDelay() == null -> of(Kind.RETURN, "");
             case ReturnException back -> retry.as(Kind.RETURN).withMinDelay(back.leastDelay());
-            case UnknownEventException unknown -> UnknownEventException.isOverdue(event)
-                    ? retry.withMinDelay(UnknownEventException.DELAY)
-                    : putOff(reason, UnknownEventException.DELAY);
+            case UnknownEventException unknown ->
+                UnknownEventException.isOverdue(event)
+                        ? retry.withMinDelay(UnknownEventException.DELAY)
+                        : putOff(reason, UnknownEventException.DELAY);
             default -> retry;
         };
     }

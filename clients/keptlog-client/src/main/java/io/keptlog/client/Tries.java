@@ -56,7 +56,8 @@ record Tries(TaskRules rules, int count, int queueLimit, boolean hasFailedForGoo
             return failure.withMinDelay(rules.minDelay());
         }
         double doubled = Math.scalb((double) backoff.toMillis(), count - 1);
-        double millis = Math.min(doubled, (double) Math.max(backoff.toMillis(), rules.backoffMax().toMillis()));
+        double millis = Math.min(doubled, (double)
+                Math.max(backoff.toMillis(), rules.backoffMax().toMillis()));
         double jitter = ThreadLocalRandom.current().nextDouble(JITTER);
         return failure.withDelay(Duration.ofMillis(Math.round(millis * (1 + jitter))));
     }

@@ -117,7 +117,8 @@ final class WorkRequests {
         int limit = json.path("max_deliveries").asInt(0);
         List<Claim> claims = new ArrayList<>();
         for (JsonNode claim : json.path("claims")) {
-            List<Event> own = byPartition.getOrDefault(claim.path("partition_id").asInt(0), List.of());
+            List<Event> own =
+                    byPartition.getOrDefault(claim.path("partition_id").asInt(0), List.of());
             claims.add(new Claim(worker, claim, own, order, limit == 0 ? Integer.MAX_VALUE : limit));
         }
         group.claimed(events.size(), asked, sent.answer().body().length);
@@ -157,11 +158,13 @@ final class WorkRequests {
                 : Integer.MAX_VALUE;
         var claim = new Claim(worker, reply.json(), events, "", limit);
         group.claimed(events.size(), worker.maxMessages(), sent.answer().body().length);
-        return new Work(events.isEmpty() && claim.gaps.isEmpty() ? List.of() : List.of(claim), true, sent.wasShared(), true);
+        return new Work(
+                events.isEmpty() && claim.gaps.isEmpty() ? List.of() : List.of(claim), true, sent.wasShared(), true);
     }
 
     private Request request(Map<String, List<?>> lists, Duration timeout) {
-        return new Request("POST", group.groupPath + "/work", Reply.headers(), Body.NONE, timeout).withJson(body(lists));
+        return new Request("POST", group.groupPath + "/work", Reply.headers(), Body.NONE, timeout)
+                .withJson(body(lists));
     }
 
     private Answer report(List<ClaimedJob> jobs) throws IOException, InterruptedException {
@@ -176,7 +179,8 @@ final class WorkRequests {
         if (jobs.isEmpty()) {
             return;
         }
-        boolean hasDetail = jobs.stream().anyMatch(job -> !job.outcome().detail().isEmpty());
+        boolean hasDetail =
+                jobs.stream().anyMatch(job -> !job.outcome().detail().isEmpty());
         // A firewall may refuse a stack trace, which must not delay the outcome.
         Predicate<IOException> mayPass =
                 e -> !(hasDetail && mayRefuseBody(e)) && worker.notifier().retriesResult(e);
@@ -218,7 +222,8 @@ final class WorkRequests {
                 .filter(warning -> warning.contains("result_not_kept"))
                 .forEach(this::warnOfResult);
         Map<String, JsonNode> refusals = new HashMap<>();
-        json.path("refused").forEach(one -> refusals.put(one.path(CLAIM_ID).asString("") + "/" + one.path(OFFSET), one));
+        json.path("refused")
+                .forEach(one -> refusals.put(one.path(CLAIM_ID).asString("") + "/" + one.path(OFFSET), one));
         List<ClaimedJob> refused = new ArrayList<>();
         JsonNode why = Answer.NOTHING;
         for (ClaimedJob job : jobs) {
@@ -261,8 +266,8 @@ final class WorkRequests {
             for (ClaimedJob job : claim.jobs) {
                 ClaimedJob.Json json = job.progress();
                 if (json != null) {
-                    progress.add(
-                            Map.of(CLAIM_ID, claim.id, OFFSET, job.event.offset(), "progress", new RawValue(json.text())));
+                    progress.add(Map.of(
+                            CLAIM_ID, claim.id, OFFSET, job.event.offset(), "progress", new RawValue(json.text())));
                 }
             }
         }

@@ -21,7 +21,8 @@ final class JobAddress {
 
     record Position(int partition, long offset) {
         static Position of(JsonNode job) {
-            return new Position(job.path("partition_id").asInt(), job.path("offset").asLong());
+            return new Position(
+                    job.path("partition_id").asInt(), job.path("offset").asLong());
         }
     }
 

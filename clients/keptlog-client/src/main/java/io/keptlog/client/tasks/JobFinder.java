@@ -88,7 +88,8 @@ final class JobFinder {
             return found;
         }
         if (mayWait || deadline.timeout().isZero()) {
-            throw deadline.missed(JobAddress.of(open), "is still " + JobState.of(open).wireName(), null);
+            throw deadline.missed(
+                    JobAddress.of(open), "is still " + JobState.of(open).wireName(), null);
         }
         throw new IllegalStateException("A handler must not wait for a job in \"" + queue.name
                 + "\", because its own worker would stop once all its threads wait. Use a batch with a last job, or"
@@ -105,7 +106,10 @@ final class JobFinder {
     }
 
     private static @Nullable JsonNode firstOpen(List<JsonNode> jobs) {
-        return jobs.stream().filter(job -> !JobState.of(job).hasEnded()).findFirst().orElse(null);
+        return jobs.stream()
+                .filter(job -> !JobState.of(job).hasEnded())
+                .findFirst()
+                .orElse(null);
     }
 
     /** Returns the name's newest job in the outbox, else its running one, else its waiting one, else its last one. */

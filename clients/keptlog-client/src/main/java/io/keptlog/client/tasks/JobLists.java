@@ -44,12 +44,11 @@ final class JobLists {
     private Stream<JsonNode> pages(JobQuery query, @Nullable JobState state) {
         Map<String, Object> parameters = filter(query, state, "exact_task");
         parameters.put("payload", "base64");
-        return Stream.generate(() -> parameters)
-                .<JsonNode>gather(Gatherer.ofSequential((none, asked, jobs) -> {
-                    JsonNode page = queue.remote().get(at -> JobCalls.page(at.groupPath(), asked));
-                    asked.put("cursor", page.path("cursor").asString(""));
-                    return page.path("jobs").valueStream().allMatch(jobs::push) && page.hasNonNull("cursor");
-                }));
+        return Stream.generate(() -> parameters).<JsonNode>gather(Gatherer.ofSequential((none, asked, jobs) -> {
+            JsonNode page = queue.remote().get(at -> JobCalls.page(at.groupPath(), asked));
+            asked.put("cursor", page.path("cursor").asString(""));
+            return page.path("jobs").valueStream().allMatch(jobs::push) && page.hasNonNull("cursor");
+        }));
     }
 
     private static Map<String, Object> filter(JobQuery query, @Nullable JobState state, String taskMember) {
@@ -69,8 +68,8 @@ final class JobLists {
     /** @param action {@code retry} or {@code skip} */
     long decide(String action, JobQuery query) {
         if (query.state == null) {
-            throw new IllegalArgumentException(
-                    "To " + action + " jobs, name their state with JobQuery.in, so that no call touches all by mistake.");
+            throw new IllegalArgumentException("To " + action
+                    + " jobs, name their state with JobQuery.in, so that no call touches all by mistake.");
         }
         if (query.ids != null) {
             return matching(query, query.ids)
@@ -79,7 +78,8 @@ final class JobLists {
                             "offset", job.path("offset"),
                             "id", job.path("message_id")))
                     .gather(Gatherers.windowFixed(NAMED_JOBS_MAX))
-                    .mapToLong(jobs -> post(action, Map.of("jobs", jobs)).path("count").asLong())
+                    .mapToLong(jobs ->
+                            post(action, Map.of("jobs", jobs)).path("count").asLong())
                     .sum();
         }
         try {

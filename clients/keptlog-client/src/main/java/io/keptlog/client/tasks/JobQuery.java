@@ -48,7 +48,8 @@ public final class JobQuery {
 
     /** Keeps only these jobs, such as those that a page has shown. */
     public JobQuery withIds(Collection<UUID> ids) {
-        return new JobQuery(state, task, key, List.copyOf(ids).stream().distinct().toList());
+        return new JobQuery(
+                state, task, key, List.copyOf(ids).stream().distinct().toList());
     }
 
     boolean matches(JobStatus<?> job) {

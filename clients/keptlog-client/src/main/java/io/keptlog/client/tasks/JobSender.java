@@ -27,7 +27,8 @@ final class JobSender {
     private final DirectSends direct;
     private final @Nullable Outbox outbox;
 
-    JobSender(JobQueue queue, RemoteQueue remote, DirectSends direct, @Nullable Outbox outbox, @Nullable SendHook hook) {
+    JobSender(
+            JobQueue queue, RemoteQueue remote, DirectSends direct, @Nullable Outbox outbox, @Nullable SendHook hook) {
         this.queue = queue;
         this.remote = remote;
         this.hook = hook;
@@ -119,7 +120,10 @@ final class JobSender {
         List<@Nullable JobHandle<?>> handles = new ArrayList<>();
         for (int index = 0; index < stored.length; index++) {
             JobAddress address = stored[index];
-            handles.add(address == null ? null : new JobHandle<>(queue, address, jobs.get(index).resultType()));
+            handles.add(
+                    address == null
+                            ? null
+                            : new JobHandle<>(queue, address, jobs.get(index).resultType()));
         }
         return Collections.unmodifiableList(handles);
     }

@@ -173,7 +173,8 @@ final class Lookups implements Batcher.Sender<Lookups.Asked> {
         switch (kind) {
             case STATUS -> body.put("payload", "base64");
             case CANCEL -> body.put("batch", true);
-            case OUTCOME, END -> body.put("payload", "none").put("details", false).put("follow", true);
+            case OUTCOME, END ->
+                body.put("payload", "none").put("details", false).put("follow", true);
         }
         if (kind == Kind.END) {
             // The last free request waits only briefly, so that a newly awaited job soon gets its turn.
@@ -222,8 +223,8 @@ final class Lookups implements Batcher.Sender<Lookups.Asked> {
                 }
                 continue;
             }
-            IOException failure =
-                    queue.client.refusal(RemoteQueue.answerOf(error.path("status").asInt(), error));
+            IOException failure = queue.client.refusal(
+                    RemoteQueue.answerOf(error.path("status").asInt(), error));
             if (kind.mayPass(failure)) {
                 postponed.add(asked);
                 outage = failure;

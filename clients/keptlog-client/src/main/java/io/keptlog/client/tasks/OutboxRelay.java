@@ -52,7 +52,8 @@ final class OutboxRelay {
 
     private final AtomicLong nextWarningNanos = new AtomicLong(System.nanoTime());
     private final Deque<OutboxTransaction> committed = new ArrayDeque<>();
-    private final Queue<Watch> watched = new PriorityQueue<>((one, other) -> Long.signum(one.nextNanos - other.nextNanos));
+    private final Queue<Watch> watched =
+            new PriorityQueue<>((one, other) -> Long.signum(one.nextNanos - other.nextNanos));
     private long nextRoundNanos = System.nanoTime();
     private boolean hasThread;
     private boolean isInRound;

@@ -91,7 +91,11 @@ final class OutboxRound {
                 .map(row -> known.get(row.id()))
                 .filter(Objects::nonNull)
                 .toList();
-        inParallel(known.values().stream().filter(row -> row.is(OutboxRow.WITHDRAWN)).toList(), this::sendAhead);
+        inParallel(
+                known.values().stream()
+                        .filter(row -> row.is(OutboxRow.WITHDRAWN))
+                        .toList(),
+                this::sendAhead);
         inParallel(cancellationsAhead(own), this::sendAhead);
         inParallel(
                 own.stream()

@@ -39,7 +39,9 @@ final class QueueListener implements WorkerListener {
 
             @Override
             public void onOutage(KeptlogException why) {
-                LOG.log(Level.WARNING, "A worker cannot work, and tries again: queue=" + queue + ": " + why.getMessage());
+                LOG.log(
+                        Level.WARNING,
+                        "A worker cannot work, and tries again: queue=" + queue + ": " + why.getMessage());
             }
 
             @Override

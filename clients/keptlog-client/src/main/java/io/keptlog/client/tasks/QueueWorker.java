@@ -84,7 +84,8 @@ final class QueueWorker {
             QueueListener.LOG.log(Level.DEBUG, "A declaration has ended with its worker.", why);
             return;
         }
-        KeptlogException failure = why instanceof KeptlogException known ? known : new CannotStartException(why.toString(), why);
+        KeptlogException failure =
+                why instanceof KeptlogException known ? known : new CannotStartException(why.toString(), why);
         try {
             worked.listener.onFatal(failure);
         } finally {
@@ -146,7 +147,8 @@ final class QueueWorker {
                 if (!isReported && warnings.shouldReport(e, false)) {
                     String queue = worked.queue.name();
                     QueueListener.LOG.log(
-                            Level.WARNING, "A queue could not be declared again: queue=" + queue + ": " + e.getMessage());
+                            Level.WARNING,
+                            "A queue could not be declared again: queue=" + queue + ": " + e.getMessage());
                 }
             }
         }

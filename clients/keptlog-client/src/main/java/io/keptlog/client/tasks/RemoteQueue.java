@@ -31,7 +31,8 @@ import tools.jackson.databind.json.JsonMapper;
 /** A queue as one client sees it on the server. It finds the queue at the first use, or creates it. Thread-safe. */
 final class RemoteQueue {
     /** The server's own defaults for a queue are those of SQS, which retries at once and for ever. */
-    private static final Map<String, String> NEW_QUEUE = Map.of("backoff", "1s", "max_deliveries", "10", "fair", "true");
+    private static final Map<String, String> NEW_QUEUE =
+            Map.of("backoff", "1s", "max_deliveries", "10", "fair", "true");
     /** This tag makes the server refuse a job that a worker could only turn into a dead letter. */
     private static final Map<String, String> NEW_QUEUE_TAGS = Map.of("keptlog-task-payload", "json-object");
 
@@ -156,10 +157,8 @@ final class RemoteQueue {
     }
 
     JsonNode get(Function<Place, String> path) {
-        return call(
-                readTimeout(),
-                (at, timeout) ->
-                        client.send(Request.of("GET", path.apply(at), timeout)).json());
+        return call(readTimeout(), (at, timeout) -> client.send(Request.of("GET", path.apply(at), timeout))
+                .json());
     }
 
     /** Makes a change that is safe to repeat. */
@@ -286,7 +285,8 @@ final class RemoteQueue {
         }
         String reason = "The stream \"" + stream + "\" has no queue \"" + name + "\", and creating it has failed. "
                 + refusal.error().path("reason").asString("");
-        return client.refusal(answerOf(refusal.status(), refusal.error().deepCopy().asObject().put("reason", reason)));
+        return client.refusal(
+                answerOf(refusal.status(), refusal.error().deepCopy().asObject().put("reason", reason)));
     }
 
     /** Makes a response of an error that has come inside another. */

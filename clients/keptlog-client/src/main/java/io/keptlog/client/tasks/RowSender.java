@@ -110,8 +110,8 @@ final class RowSender {
         }
         if (answer.has("error")) {
             JsonNode error = answer.path("error");
-            ServerRefused refused =
-                    queue.client.refusal(RemoteQueue.answerOf(error.path("status").asInt(), error));
+            ServerRefused refused = queue.client.refusal(
+                    RemoteQueue.answerOf(error.path("status").asInt(), error));
             if (!RemoteQueue.isNotFound(refused)) {
                 throw refused;
             }

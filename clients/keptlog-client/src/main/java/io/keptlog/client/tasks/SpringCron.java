@@ -22,7 +22,8 @@ final class SpringCron {
             return expression.strip();
         }
         if (fields.length != UNIX_FIELDS + 1) {
-            throw refusal(expression, "must have the five fields of Unix or the six of Spring, or be a name such as @daily.");
+            throw refusal(
+                    expression, "must have the five fields of Unix or the six of Spring, or be a name such as @daily.");
         }
         String day = fields[3];
         String weekday = fields[5];
@@ -38,7 +39,8 @@ final class SpringCron {
                     "restricts both the day of the month and the day of the week. Spring then needs both to match,"
                             + " but cron only one. Keep one of them, and check the other in the handler.");
         }
-        String weekdays = Stream.of(weekday.split(",", -1)).map(SpringCron::weekdays).collect(Collectors.joining(","));
+        String weekdays =
+                Stream.of(weekday.split(",", -1)).map(SpringCron::weekdays).collect(Collectors.joining(","));
         return String.join(" ", fields[1], fields[2], day.equals("?") ? "*" : day, fields[4], weekdays);
     }
 

@@ -10,7 +10,11 @@ import org.jspecify.annotations.Nullable;
 
 /** One task as the application's code defines it. It reads a job's payload, and calls the handler or {@code onDead}. */
 record TaskDefinition<T>(
-        String queue, String name, Class<T> type, TaskHandler<T, ? extends @Nullable Object> handler, TaskOptions<T> options) {
+        String queue,
+        String name,
+        Class<T> type,
+        TaskHandler<T, ? extends @Nullable Object> handler,
+        TaskOptions<T> options) {
 
     /** Stands for the payload of a {@link ScheduledAction}. */
     record NoArguments() {}

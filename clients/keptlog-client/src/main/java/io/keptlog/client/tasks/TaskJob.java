@@ -76,7 +76,8 @@ record TaskJob(JobQueue queue, Event event) implements RunningJob {
     public <R> Batch<R> batch(Type resultType) {
         JobBatch batch = batch();
         if (batch == null) {
-            throw new RejectException("The task " + task() + " needs a batch, but this job was not sent as the last one.");
+            throw new RejectException(
+                    "The task " + task() + " needs a batch, but this job was not sent as the last one.");
         }
         return new Batch<>(queue, event, batch, resultType);
     }

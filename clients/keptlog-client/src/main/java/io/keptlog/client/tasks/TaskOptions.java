@@ -61,7 +61,9 @@ public final class TaskOptions<T extends @Nullable Object> {
      */
     @SafeVarargs
     public final TaskOptions<T> retryOn(Class<? extends Throwable>... types) {
-        require(types.length > 0, "retryOn needs at least one class. For a task without retries, use maxDeliveries(1).");
+        require(
+                types.length > 0,
+                "retryOn needs at least one class. For a task without retries, use maxDeliveries(1).");
         List<Class<?>> classes = new ArrayList<>();
         for (Class<?> type : types) {
             classes.add(Objects.requireNonNull(type));

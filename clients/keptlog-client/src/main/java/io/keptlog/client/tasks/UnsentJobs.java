@@ -52,7 +52,8 @@ final class UnsentJobs {
             answers.add(
                     row == null || place == null
                             ? null
-                            : answer(row, events.computeIfAbsent(row.id(), id -> eventsOf(row)), JobIds.indexOf(place)));
+                            : answer(
+                                    row, events.computeIfAbsent(row.id(), id -> eventsOf(row)), JobIds.indexOf(place)));
         }
         return answers;
     }
@@ -72,7 +73,9 @@ final class UnsentJobs {
                 .distinct()
                 .gather(Gatherers.windowFixed(ROWS_ASKED_MAX))
                 .flatMap(ids -> outbox.read(table -> table.wholeRows(ids)).stream())
-                .filter(row -> row.hasJobs() && row.stream().equals(queue.stream) && row.queue().equals(queue.name))
+                .filter(row -> row.hasJobs()
+                        && row.stream().equals(queue.stream)
+                        && row.queue().equals(queue.name))
                 .forEach(row -> rows.put(row.id(), row));
         return rows;
     }

@@ -100,7 +100,8 @@ final class WorkedQueue {
         JsonNode reply =
                 remote.client.send(Request.json("POST", path, body, timeout)).json();
         Duration repeatAfter = DurationText.parse(reply.path("repeat_after").asString(""))
-                .orElseThrow(() -> new IOException("The reply is no declaration. Is this the address of a Keptlog server?"));
+                .orElseThrow(
+                        () -> new IOException("The reply is no declaration. Is this the address of a Keptlog server?"));
         // A schedule that runs as the code says is no news.
         reply.path("changes")
                 .valueStream()
@@ -182,8 +183,9 @@ final class WorkedQueue {
         }
         // A crash would leave no delivery for the hook of another queue's task.
         TaskDefinition<?> task = found.getFirst();
-        boolean isUnsafe =
-                task.options().onDead != null && rules.queueLimit == 1 && !task.queue().equals(queue.name());
+        boolean isUnsafe = task.options().onDead != null
+                && rules.queueLimit == 1
+                && !task.queue().equals(queue.name());
         return isUnsafe ? null : task;
     }
 
@@ -193,8 +195,10 @@ final class WorkedQueue {
                 .toList();
         return switch (queues.size()) {
             case 0 -> "The worker does not know the task \"" + name + "\".";
-            case 1 -> "The task \"" + name + "\" needs 2 deliveries, of which one is for onDead, but the queue \""
-                    + queue.name() + "\" allows only 1. Raise its max_deliveries, and give the task maxDeliveries(1).";
+            case 1 ->
+                "The task \"" + name + "\" needs 2 deliveries, of which one is for onDead, but the queue \""
+                        + queue.name()
+                        + "\" allows only 1. Raise its max_deliveries, and give the task maxDeliveries(1).";
             default -> "The task \"" + name + "\" is ambiguous, because the queues " + queues + " have it. Rename one.";
         };
     }
