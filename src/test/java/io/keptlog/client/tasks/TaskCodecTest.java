@@ -12,9 +12,12 @@ import com.fasterxml.jackson.annotation.JsonTypeName;
 import com.fasterxml.jackson.annotation.JsonValue;
 import io.keptlog.client.tasks.TaskCodec.UnfitJobException;
 import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.time.ZonedDateTime;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TimeZone;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.DeserializationFeature;
@@ -57,6 +60,27 @@ class TaskCodecTest {
         assertThat(TaskType.of(Refund.class).queueOr("default")).isEqualTo("default");
         assertThatThrownBy(() -> TaskType.of(Billing.class)).hasMessageContaining("abstract");
         assertThatThrownBy(() -> TaskType.of(Line.class)).hasMessageContaining("does not implement Task");
+    }
+
+    record Book(OffsetDateTime paid, ZonedDateTime due) implements Task<OffsetDateTime> {}
+
+    @Test
+    void aTimeKeepsItsOffsetAndSoItsDate() throws UnfitJobException {
+        ZonedDateTime newYear = ZonedDateTime.parse("2027-01-01T00:30+01:00[Europe/Vienna]");
+        var inNewYork = new TaskCodec(JsonMapper.builder()
+                .defaultTimeZone(TimeZone.getTimeZone("America/New_York"))
+                .build());
+        for (TaskCodec any : List.of(codec, inNewYork)) {
+            TaskCodec.Payload sent = any.encode(new Book(newYear.toOffsetDateTime(), newYear), false);
+            Book got = any.decode(Book.class, sent.json(), sent.members(), List.of())
+                    .task();
+            OffsetDateTime result =
+                    any.read(any.write(got.paid()), TaskType.of(Book.class).resultType());
+
+            assertThat(got.paid()).hasToString("2027-01-01T00:30+01:00");
+            assertThat(got.due()).hasToString("2027-01-01T00:30+01:00");
+            assertThat(result).hasToString("2027-01-01T00:30+01:00");
+        }
     }
 
     @Test
