@@ -7,15 +7,16 @@ import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.TaskWorker;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
-import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.core.NestedExceptionUtils;
@@ -23,8 +24,9 @@ import org.springframework.core.task.VirtualThreadTaskExecutor;
 import org.springframework.util.Assert;
 
 /**
- * Starts and stops the worker of tasks with the application. If the server refuses the worker at the start, the application's start fails. A worker
- * that ends later, as when its user has lost its permissions, is started again.
+ * Starts and stops a worker for each queue of tasks with the application. If the server refuses one at the start, the
+ * application's start fails. A worker that ends later, as when its user has lost its permissions, is started again, and
+ * the other queues go on meanwhile.
  */
 final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, SmartLifecycle {
     private static final Log LOG = LogFactory.getLog(TaskContainer.class);
@@ -35,8 +37,11 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
     private final KeptlogClientProperties properties;
     private final ListenerRegistry listeners;
     private final String stream;
-    private volatile boolean hasWork;
-    private volatile @Nullable TaskWorker worker;
+    /** The newest worker of each queue, while this container runs. */
+    private final Map<String, TaskWorker> workers = new ConcurrentSkipListMap<>();
+    /** Empty if the application has no task. */
+    private volatile Set<String> workedQueues = Set.of();
+
     private volatile CompletableFuture<Boolean> stop = CompletableFuture.completedFuture(true);
     private volatile CompletableFuture<Void> ended = CompletableFuture.allOf();
 
@@ -62,10 +67,10 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
     @Override
     public void afterSingletonsInstantiated() {
         Set<String> withMethods = registrar.register();
-        hasWork = !withMethods.isEmpty();
         Set<String> only = properties.worker().queues();
         Set<String> queues = only.isEmpty() ? withMethods : only;
         settings.only(queues);
+        workedQueues = withMethods.isEmpty() ? Set.of() : queues;
         properties.queues().forEach((name, queue) -> {
             Integer concurrency = queue.concurrency();
             if (concurrency != null && queues.contains(name)) {
@@ -83,35 +88,42 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
             return;
         }
         var signal = new CompletableFuture<Boolean>();
-        if (hasWork) {
-            TaskWorker first = settings.start();
-            awaitDeclaration(first);
-            worker = first;
-            ended = CompletableFuture.runAsync(() -> supervise(first, signal), task -> Thread.ofPlatform()
-                    .daemon(false)
-                    .name("keptlog-tasks")
-                    .start(task));
+        try {
+            workedQueues.forEach(queue -> workers.put(queue, settings.start(queue)));
+            awaitDeclarations();
+        } catch (RuntimeException e) {
+            workers.values().forEach(TaskWorker::stop);
+            workers.values().forEach(TaskWorker::close);
+            workers.clear();
+            throw e;
         }
+        ended = CompletableFuture.allOf(workedQueues.stream()
+                .map(queue -> CompletableFuture.runAsync(() -> supervise(queue, signal), task -> Thread.ofPlatform()
+                        .daemon(false)
+                        .name("keptlog-tasks-" + queue)
+                        .start(task)))
+                .toArray(CompletableFuture<?>[]::new));
         stop = signal;
     }
 
     /** A server that is away must not hold up the application's start for long. */
-    private static void awaitDeclaration(TaskWorker first) {
+    private void awaitDeclarations() {
+        CompletableFuture<?>[] declarations = workers.values().stream()
+                .map(worker ->
+                        worker.started().completeOnTimeout(null, ListenerRegistry.READY_WAIT_SECONDS, TimeUnit.SECONDS))
+                .toArray(CompletableFuture<?>[]::new);
         try {
-            first.started()
-                    .completeOnTimeout(null, ListenerRegistry.READY_WAIT_SECONDS, TimeUnit.SECONDS)
-                    .join();
+            CompletableFuture.allOf(declarations).join();
         } catch (CompletionException e) {
-            first.close();
             Throwable why = e.getCause() instanceof KeptlogException refusal ? refusal : e;
             throw new IllegalStateException("Keptlog refuses the worker of tasks. " + why.getMessage(), why);
         }
     }
 
-    private void supervise(TaskWorker first, CompletableFuture<Boolean> signal) {
+    private void supervise(String queue, CompletableFuture<Boolean> signal) {
         long pauseSeconds = 1;
-        for (TaskWorker current = first; ; current = settings.start()) {
-            worker = current;
+        for (TaskWorker current = Objects.requireNonNull(workers.get(queue)); ; current = settings.start(queue)) {
+            workers.put(queue, current);
             try (TaskWorker running = current) {
                 CompletableFuture.anyOf(signal, running.termination()).join();
                 // The application or its client is closing.
@@ -119,7 +131,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
             } catch (CompletionException e) {
                 boolean hadStarted = current.started().state() == Future.State.SUCCESS;
                 pauseSeconds = hadStarted ? 1 : Math.min(BACKOFF_MAX_SECONDS, 2 * pauseSeconds);
-                LOG.error("The worker of tasks has stopped, and will start again: "
+                LOG.error("The worker of the queue " + queue + " has stopped, and will start again: "
                         + NestedExceptionUtils.getMostSpecificCause(e).getMessage());
             }
             if (!ListenerContainer.awaitRetry(signal, pauseSeconds)) {
@@ -131,21 +143,17 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
     /** Returns the queues whose jobs this instance cannot run now, each with the reason. */
     Map<String, String> problems() {
         Map<String, String> problems = new TreeMap<>();
-        TaskWorker current = worker;
-        if (current != null) {
-            current.problems().forEach((queue, why) -> problems.put(queue, String.valueOf(why.getMessage())));
+        for (TaskWorker worker : workers.values()) {
+            worker.problems().forEach((queue, why) -> problems.put(queue, String.valueOf(why.getMessage())));
         }
         return problems;
     }
 
-    /** Returns the groups that the running worker's queues have if a library or a file has created them. */
+    /** Returns the groups that the running workers' queues have if a library or a file has created them. */
     List<GroupName> groups() {
-        TaskWorker current = worker;
-        return current == null
-                ? List.of()
-                : current.queues().stream()
-                        .map(queue -> new GroupName(stream, queue, queue))
-                        .toList();
+        return workers.keySet().stream()
+                .map(queue -> new GroupName(stream, queue, queue))
+                .toList();
     }
 
     @Override
@@ -153,7 +161,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
         Assert.state(
                 !isRunning(),
                 "The worker is running, and would take some of the jobs. Give the test the property keptlog.client.worker.auto-startup=false.");
-        if (hasWork) {
+        if (!workedQueues.isEmpty()) {
             settings.drain(also);
         }
     }
@@ -163,7 +171,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
     public synchronized void stop() {
         stop.complete(true);
         ended.join();
-        worker = null;
+        workers.clear();
     }
 
     /** The application is stopping. Its listeners stop meanwhile, so that they share one shutdown timeout with the tasks. */

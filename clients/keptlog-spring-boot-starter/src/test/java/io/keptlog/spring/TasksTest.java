@@ -321,6 +321,37 @@ class TasksTest extends WithServer {
         });
     }
 
+    class Holding {
+        private final CountDownLatch release = new CountDownLatch(1);
+
+        @KeptlogTask
+        void hold(Wait task, RunningJob job) throws InterruptedException {
+            seen.add(job.isStopping());
+            release.await();
+        }
+    }
+
+    @Test
+    void aDeletedQueueNeitherStopsAnotherNorWaitsForItsLongJob() {
+        var holding = new Holding();
+        with(holding).withBean(Billing.class).run(context -> {
+            Jobs jobs = context.getBean(Jobs.class);
+            try {
+                jobs.send(new Wait());
+                assertThat(take(seen, 1)).containsExactly(false);
+                client.admin().deleteTopic(stream, "billing");
+
+                await().atMost(PATIENCE)
+                        .until(() -> client.admin().topic(stream, "billing").isPresent());
+                assertThat(jobs.send(new Render(1)).result(PATIENCE)).isEqualTo(new Invoice(1, 950));
+                jobs.send(new Wait());
+                assertThat(take(seen, 1)).containsExactly(false);
+            } finally {
+                holding.release.countDown();
+            }
+        });
+    }
+
     @Test
     void healthShowsAQueueThatHasPausedItself() {
         with(new Charges())

@@ -316,8 +316,26 @@ public final class TaskWorker implements AutoCloseable {
          * @throws IllegalStateException if there is no task, or a queue without tasks could not tell two of the others apart
          */
         public TaskWorker start() {
+            return start(workedQueues());
+        }
+
+        /**
+         * Works like {@link #start()} for only one of the queues. With a worker for each queue, one that the server refuses
+         * stops no other.
+         *
+         * @throws IllegalArgumentException if {@link #start()} would not work on this queue
+         */
+        public TaskWorker start(String queue) {
+            Set<String> names = queueNames();
+            if (!names.contains(queue)) {
+                throw new IllegalArgumentException("The worker does not work on the queue \"" + queue + "\".");
+            }
+            return start(List.of(workedQueue(queue, new CurrentJob(jobs.stream(), names))));
+        }
+
+        private TaskWorker start(List<WorkedQueue> chosen) {
             UnaryOperator<Worker.Builder> common = settings;
-            var worker = new TaskWorker(workedQueues().stream()
+            var worker = new TaskWorker(chosen.stream()
                     .map(worked -> {
                         int handlers = concurrencies.getOrDefault(worked.queue.name(), concurrency);
                         return new QueueWorker(worked, one -> common.apply(one).concurrency(handlers));
@@ -341,7 +359,7 @@ public final class TaskWorker implements AutoCloseable {
             new Drainer(jobs, workedQueues(), settings).drain(Set.copyOf(List.of(also)));
         }
 
-        private List<WorkedQueue> workedQueues() {
+        private Set<String> queueNames() {
             if (tasks.isEmpty()) {
                 throw new IllegalStateException("A worker needs at least one task.");
             }
@@ -352,6 +370,11 @@ public final class TaskWorker implements AutoCloseable {
                 tasks.forEach(task -> names.add(task.queue()));
                 names.addAll(schedules.keySet());
             }
+            return names;
+        }
+
+        private List<WorkedQueue> workedQueues() {
+            Set<String> names = queueNames();
             var scope = new CurrentJob(jobs.stream(), names);
             return names.stream().map(name -> workedQueue(name, scope)).toList();
         }
