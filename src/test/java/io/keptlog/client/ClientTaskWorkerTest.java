@@ -138,6 +138,53 @@ class ClientTaskWorkerTest extends ClientFixture {
         assertThat(mail.status().state()).isEqualTo(JobState.DEAD);
     }
 
+    /** Computes without looking at its interrupt, and returns early when it is told to stop. */
+    private void computeUntilCancelled(Mail task, RunningJob job) {
+        seen.add("running");
+        Instant giveUp = Instant.now().plus(PATIENCE);
+        while (!job.isCancelled() && Instant.now().isBefore(giveUp)) {
+            Thread.yield();
+        }
+        seen.add("cancelled: " + job.isCancelled());
+    }
+
+    @Test
+    void aHandlerThatNeverBlocksSeesItsTimeLimitAndHasThenFailed() {
+        JobHandle<Void> mail = jobs.send(new Mail("ann"));
+        jobs.newWorker()
+                .action(Mail.class, this::computeUntilCancelled, options -> options.maxDeliveries(1)
+                        .timeLimit(Duration.ofMillis(50)))
+                .start();
+
+        until(() -> mail.status().state() == JobState.DEAD);
+        assertThat(seen).containsExactly("running", "cancelled: true");
+        assertThat(mail.status().reason()).contains("time limit of 50 ms");
+    }
+
+    @Test
+    void aHandlerThatNeverBlocksSeesTheEndOfTheShutdownTimeoutAndItsJobGoesBack() {
+        JobHandle<Void> mail = jobs.send(new Mail("ann"));
+        TaskWorker worker = jobs.newWorker()
+                .action(Mail.class, this::computeUntilCancelled)
+                .shutdownTimeout(Duration.ZERO)
+                .start();
+        until(() -> !seen.isEmpty());
+
+        worker.close();
+
+        assertThat(seen).containsExactly("running", "cancelled: true");
+        assertThat(mail.status().state()).isIn(JobState.READY, JobState.RETRYING);
+        assertThat(mail.status().deliveryCount()).isZero();
+    }
+
+    @Test
+    void aWorkerForOneQueueLeavesTheOthersAlone() {
+        TaskWorker.Builder both = squaring().action(Mail.class, (task, job) -> {});
+
+        assertThat(both.start("mail").queues()).containsExactly("mail");
+        assertThatThrownBy(() -> both.start("other")).hasMessageContaining("does not work on the queue \"other\"");
+    }
+
     @Test
     void unknownTasksAndMembersWaitForNewerCodeAndHoldUpNoOtherJob() {
         JobHandle<Long> unknown = jobs.send(new Sum());

@@ -40,6 +40,8 @@ final class ClaimedJob implements RunningJob {
     private volatile @Nullable JobBatch batch;
     private volatile boolean cancelled;
     private volatile boolean hasShownCancellation;
+    private volatile boolean mustStop;
+    private volatile boolean hasShownStop;
     private volatile boolean hasWarned;
 
     /** How far the job has got in this delivery, which decides how it is given back. */
@@ -155,11 +157,24 @@ final class ClaimedJob implements RunningJob {
 
     @Override
     public boolean isCancelled() {
-        boolean answer = cancelled;
-        if (answer) {
+        if (cancelled) {
             hasShownCancellation = true;
+            return true;
         }
-        return answer;
+        if (mustStop) {
+            hasShownStop = true;
+            return true;
+        }
+        return false;
+    }
+
+    /** Lets {@link #isCancelled} also tell the handler of a time limit, a lost lease or the end of the shutdown timeout. */
+    void markMustStop() {
+        mustStop = true;
+    }
+
+    boolean hasShownStop() {
+        return hasShownStop;
     }
 
     /** Works like {@link #isCancelled} for the worker itself, so it does not count as telling the handler. */

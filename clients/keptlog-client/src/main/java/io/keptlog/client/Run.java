@@ -170,7 +170,7 @@ abstract class Run {
     /** Clears an interrupt that was meant for the handler. */
     private synchronized Left leave(Call own) {
         call = null;
-        var left = new Left(state, own.stop != null && own.stop.isMissed());
+        var left = new Left(state, own.stop != null && own.stop.isMissed() && !own.first.hasShownStop());
         var unused = Thread.interrupted();
         return left;
     }
@@ -280,6 +280,10 @@ abstract class Run {
         state = isNew || why == State.LOST ? why : state;
         if (isNew && call != null) {
             call.deadlineNanos = System.nanoTime() + nanos(worker.shutdownTimeout());
+            // Only a task's handler hears of every stop in this way. That of an event may take it for a cancellation.
+            if (worker.runsHooks()) {
+                call.first.markMustStop();
+            }
             tellToStop(call);
         }
     }

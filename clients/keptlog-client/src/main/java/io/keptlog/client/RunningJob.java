@@ -88,6 +88,9 @@ public interface RunningJob {
     /**
      * Whether somebody has {@linkplain Admin#cancelJob cancelled} the job. The worker hears of that within about 2 s, and
      * then interrupts an {@link EventHandler}. It never interrupts a {@link BatchHandler}, which can ask this instead.
+     *
+     * <p>In a task's handler, it is true whenever the handler must stop. That is also so after its time limit, after the
+     * shutdown timeout, and when its lease is lost. The job may then run again.
      */
     boolean isCancelled();
 
