@@ -4347,6 +4347,67 @@ paths:
       summary: List a group's jobs
       tags:
       - Claims
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/bound:
+    get:
+      description: "Needs poll_messages or manage_jobs. With this bound, the cancellation\
+        \ of a name can arrive late or twice, and still ends no later job."
+      operationId: getJobBound
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  bound:
+                    type: string
+                    description: Pass it on as it is.
+                required:
+                - bound
+          description: The bound.
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "500":
+          $ref: "#/components/responses/Refused500"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "504":
+          $ref: "#/components/responses/Refused504"
+      summary: Name the jobs that are stored now
+      tags:
+      - Claims
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/jobs/cancel:
     post:
       description: "Needs poll_messages or manage_jobs. It cancels up to 1000 jobs\
@@ -4476,6 +4537,10 @@ paths:
                 name: doc-7
                 task: reindex
               properties:
+                bound:
+                  type: string
+                  description: The reply to GET .../jobs/bound. The jobs that were
+                    sent after that call stay.
                 name:
                   type: string
                   maxLength: 255
@@ -6185,6 +6250,12 @@ paths:
           \ Idempotency-Key, and at most 100,000 events."
         in: query
         name: ids
+        schema:
+          type: boolean
+      - description: "Stores the events as jobs that have expired, so that the same\
+          \ request without this parameter is only a repeat. Needs Idempotency-Key."
+        in: query
+        name: withdrawn
         schema:
           type: boolean
       - description: "The receipt of a repeat lists the jobs that are cancelled in\
@@ -13105,8 +13176,8 @@ components:
           id:
             type: string
             description: "The id of the job's message. Without a position, it must\
-              \ be an id that the server has made. With one, the message there must\
-              \ have this id."
+              \ be an id that the server has made, or a UUID of version 7. With one,\
+              \ the message there must have this id."
           offset:
             type: integer
             format: int64
