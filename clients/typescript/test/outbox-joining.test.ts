@@ -57,6 +57,33 @@ void describe("a transaction", { concurrency: 4 }, () => {
     assert.deepEqual(await shop.stored(), [2, 4, 5]);
   });
 
+  test("that has rolled back refuses the calls of its unfinished work", async (t) => {
+    const shop = await Shop.open(t);
+    const { queue, ship } = await shop.process();
+    const outlive = async (isGiven: boolean) => {
+      const ended = Promise.withResolvers<undefined>();
+      let late: Promise<unknown> = Promise.resolve();
+      const failing = queue.transaction((client) => {
+        late = ended.promise.then(async () => {
+          await ship.send({ n: 1 }, { transaction: false });
+          await ship.send({ n: 2 }, isGiven ? { transaction: client } : {});
+        });
+        return Promise.all([late, Promise.reject(ROLLBACK)]);
+      });
+      await assert.rejects(failing, isRollback);
+      ended.resolve(undefined);
+      await assert.rejects(late, { name: "KeptlogError", message: /has rolled back/ });
+    };
+    await outlive(false);
+    await outlive(true);
+    await queue.transaction(async () => {
+      await outlive(false);
+      await ship.send({ n: 3 });
+    });
+    await shop.emptied();
+    assert.deepEqual(await shop.stored(), [1, 1, 1, 3]);
+  });
+
   test("of the caller takes the sends that are given to it, through any object with query", async (t) => {
     const shop = await Shop.open(t);
     const { ship } = await shop.process();

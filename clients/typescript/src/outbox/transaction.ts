@@ -22,7 +22,10 @@ export class Transaction {
   /** Whether a call has found that this transaction can write. */
   isWritable = false;
   readonly #pool: Pool;
+  readonly #outer: Transaction | undefined;
   #isOpen = true;
+  /** Whether it rolls back, or has done so. */
+  #hasFailed = false;
   #lastCall: Promise<unknown> = Promise.resolve();
 
   private constructor(
@@ -31,12 +34,23 @@ export class Transaction {
     outer?: Transaction,
   ) {
     this.#pool = pool;
+    this.#outer = outer;
     this.written = outer?.written ?? new Map<string, Relay>();
   }
 
   /** The open transaction of this pool around the caller. A timer that outlives its transaction finds none. */
   static current(pool: Pool): Transaction | undefined {
     return surrounding.getStore()?.find((one) => one.#pool === pool && one.#isOpen);
+  }
+
+  /**
+   * The transaction or savepoint of this pool that has begun the caller's work, if it has rolled back. Such work goes on
+   * when another branch of a `Promise.all` has thrown.
+   */
+  static rolledBack(pool: Pool): Transaction | undefined {
+    let one = surrounding.getStore()?.find((other) => other.#pool === pool);
+    while (one !== undefined && !one.#hasFailed) one = one.#outer;
+    return one;
   }
 
   /** Commits if the function returns, and rolls back if it throws. Inside another transaction, it uses a savepoint. */
@@ -60,6 +74,7 @@ export class Transaction {
       }
       throw new KeptlogError("The transaction was rolled back, because one of its statements has failed.");
     } catch (error) {
+      transaction.#hasFailed = true;
       await client.query("ROLLBACK").catch(noteBroken);
       throw error;
     } finally {
@@ -78,11 +93,13 @@ export class Transaction {
 
   async #runSavepoint<Result>(action: (client: Queryable) => Result): Promise<Awaited<Result>> {
     await this.client.query("SAVEPOINT keptlog");
+    const savepoint = new Transaction(this.#pool, this.client, this);
     try {
-      const result = await new Transaction(this.#pool, this.client, this).#call(action);
+      const result = await savepoint.#call(action);
       await this.client.query("RELEASE SAVEPOINT keptlog");
       return result;
     } catch (error) {
+      savepoint.#hasFailed = true;
       await this.client.query("ROLLBACK TO SAVEPOINT keptlog; RELEASE SAVEPOINT keptlog");
       throw error;
     }
@@ -92,6 +109,9 @@ export class Transaction {
     const open = surrounding.getStore()?.filter((one) => one.#isOpen) ?? [];
     try {
       return await surrounding.run([this, ...open], action, this.client);
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
     } finally {
       // A call that ends may let its caller make the next one.
       for (let last; last !== this.#lastCall;) await (last = this.#lastCall);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { KeptlogError } from "../errors.js";
 import type { RemoteQueue } from "../remote-queue.js";
 import type { Queryable } from "./database.js";
 import type { Outbox } from "./outbox.js";
@@ -51,6 +52,11 @@ export function throughOutbox<Value>(
     }
   }
   if (outbox === undefined || given === false) return call(undefined);
+  const failed = Transaction.rolledBack(outbox.pool);
+  if (failed !== undefined && (given === undefined || given === failed.client)) {
+    const advice = "To make it all the same, give it { transaction: false }.";
+    return Promise.reject(new KeptlogError(`This call belongs to a transaction that has rolled back. ${advice}`));
+  }
   const current = Transaction.current(outbox.pool);
   if (current !== undefined && (given === undefined || given === current.client)) {
     return current.inTurn(() => call(joining(outbox, current.client, current)));
