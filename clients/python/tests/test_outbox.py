@@ -305,6 +305,17 @@ def test_a_cancellation_on_its_way_ends_no_later_job(no_relay, shops, proxy, run
     assert run(quick) == ["new"]
 
 
+def test_a_cancelled_reminder_still_replaces_the_stored_one(no_relay, shop):
+    old = shop.ship.with_options(replace="a", delay="1h").send("old")
+    new = shop.send("new", replace="a", delay="2h")
+    new.cancel()
+
+    shop.relay()
+
+    in_state(old, "skipped")
+    in_state(new, "skipped")
+
+
 def test_a_repeated_replace_withdraws_no_newer_job(no_relay, shop, run):
     shop.send("old", replace="a", idempotency_key="first")
     shop.relay()

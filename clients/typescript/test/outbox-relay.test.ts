@@ -153,6 +153,20 @@ void describe("the relay", { concurrency: 4 }, () => {
     for (const { id } of ended) await inState(relaying.ship.job(id), "skipped");
   });
 
+  test("lets a cancelled reminder replace the stored one", async (t) => {
+    const shop = await Shop.open(t);
+    const { queue, ship } = await shop.process();
+    const remind = (n: number) => ship.send({ n }, { replace: "a", delay: "1h" });
+    const old = await remind(1);
+    const cancelled = await queue.transaction(async () => {
+      const job = await remind(2);
+      await job.cancel();
+      return job;
+    });
+    await shop.emptied();
+    for (const job of [old, cancelled]) await inState(job, "skipped");
+  });
+
   test("lets neither a late row nor a late cancellation undo a newer call", async (t) => {
     const shop = await Shop.open(t);
     const { queue, ship, proxy, ran } = await shop.process();

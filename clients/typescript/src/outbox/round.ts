@@ -186,9 +186,19 @@ function endedJobs(rows: readonly Row[]): Row[] {
     if (row.kind === "replace") endedAt.set(nameOf(row), row.seq);
     if (row.subject !== null && (row.kind === "cancel_job" || cancelsName(row))) endedAt.set(row.subject, row.seq);
   }
+  const isFollowed = (row: Row, by: string | null): boolean => row.seq < (endedAt.get(by) ?? 0);
   const isEnded = (row: Row): boolean =>
-    [row.id, row.subject, nameOf(row)].some((one) => row.seq < (endedAt.get(one) ?? 0));
+    isFollowed(row, row.subject) || isFollowed(row, nameOf(row)) || (isFollowed(row, row.id) && !replacesAhead(row));
   return rows.filter((row) => (row.kind === "job" || row.kind === "replace") && isEnded(row));
+}
+
+/**
+ * Whether the row's job replaces another, and is not due yet. It must be stored before it is cancelled, because a
+ * withdrawn job replaces nothing.
+ */
+function replacesAhead({ body }: Row): boolean {
+  const { events = [] } = JSON.parse(body ?? "{}") as { events?: { replace?: string; deliver_at?: string }[] };
+  return events.some((event) => event.replace !== undefined && Date.parse(event.deliver_at ?? "") > Date.now());
 }
 
 /** Like `Promise.all`, but it waits for the others before it throws, so that their rows are deleted too. */

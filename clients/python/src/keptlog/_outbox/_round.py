@@ -12,7 +12,7 @@ from .._http import Request
 from .._remote import RemoteQueue
 from .._sends import Post, Receipt, receipts_of
 from .._transport import log
-from ._rows import NAME_CANCELLATIONS, SINGLE_JOBS, Address, Row
+from ._rows import NAME_CANCELLATIONS, SINGLE_JOBS, Address, Row, replaces_ahead
 from ._table import RELATED_ROWS, ROUND_ROWS, Table
 
 _REQUEST_SECONDS = 10
@@ -91,8 +91,10 @@ class Round:
                 if row.kind == "replace":
                     replaced_keys.add(row.key_hash)
                 is_cancelled |= row.kind in NAME_CANCELLATIONS
-            if subject in self._known and self._known[subject].kind in SINGLE_JOBS:
-                withdrawn.append(self._known[subject])
+            # A withdrawn job replaces nothing, so the reminder that it was to replace would run.
+            cancelled = self._known.get(subject or "")
+            if cancelled and cancelled.kind in SINGLE_JOBS and not replaces_ahead(cancelled):
+                withdrawn.append(cancelled)
         self._table.withdraw({row.id for row in withdrawn})
         for row in withdrawn:
             row.kind = "withdrawn"

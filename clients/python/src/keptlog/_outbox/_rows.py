@@ -139,6 +139,14 @@ def jobs_in(row: Row) -> dict[str, WireJob]:
     return jobs
 
 
+def replaces_ahead(row: Row) -> bool:
+    """Says whether the row's job replaces another, and is not due yet. A body that is unread counts as no."""
+    return any(
+        "replace" in event and "deliver_at" in event and datetime.fromisoformat(event["deliver_at"]) > datetime.now(UTC)
+        for event in _json.parse(row.body or "{}").get("events", [])
+    )
+
+
 def _hash(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:32]
 

@@ -189,6 +189,19 @@ class OutboxTest extends WithOutbox {
         });
     }
 
+    @Test
+    void aCancelledReminderStillReplacesTheStoredOne() {
+        shop().run(context -> {
+            Jobs jobs = context.getBean(Jobs.class);
+            JobHandle<String> old = jobs.send(new Mail("old"), LATER.withReplace("reminder"));
+            transactionOf(context).executeWithoutResult(status -> jobs.send(new Mail("new"), LATER.withReplace("reminder"))
+                    .cancel());
+            awaitRows(0);
+            await().atMost(PATIENCE).until(() -> old.status().state() == JobState.SKIPPED);
+            assertThat(mails(JobState.SCHEDULED)).isEmpty();
+        });
+    }
+
     static class Mailer {
         final List<String> mailed = new ArrayList<>();
 

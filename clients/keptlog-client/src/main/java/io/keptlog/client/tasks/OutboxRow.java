@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -127,8 +128,21 @@ record OutboxRow(
         return isSingleJob()
                 && later.seq > seq
                 && (later.cancelsName()
-                        || later.is(CANCEL_JOB)
+                        || (later.is(CANCEL_JOB) && !replacesAhead())
                         || (later.is(REPLACE) && Objects.equals(later.keyHash, keyHash)));
+    }
+
+    /**
+     * Whether the job replaces another, and is not due yet. It must be stored before it is cancelled, because a withdrawn
+     * job replaces nothing.
+     */
+    private boolean replacesAhead() {
+        if (body == null) {
+            return false;
+        }
+        JsonNode event = JsonMapper.shared().readTree(body).path("events").path(0);
+        Instant due = JobStatus.time(event, "deliver_at");
+        return event.has("replace") && due != null && due.isAfter(Instant.now());
     }
 
     String queuePath() {
