@@ -108,7 +108,7 @@ class Outbox(_outbox.Outbox):
             with self._lock:
                 known = self._open.get(root)
             joined = known or _Joined(weakref.ref(handle), caller)
-            if not Table(_Statements(connection)).join(joined.tx, rows, is_first=known is None):
+            if not Table(_Statements(connection)).join(joined.tx, rows, known is None, self._check_schema):
                 return False
             with self._lock:
                 joined.rows.extend(rows)

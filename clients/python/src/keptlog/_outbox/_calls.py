@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .. import _registry
+from .._errors import KeptlogError
 from .._latest import Latest
 from .._remote import RemoteQueue
 from .._sends import Event, Receipt
@@ -83,6 +84,8 @@ class Outbox(abc.ABC):
         self._processes: Latest[_Process] = Latest()
         self._written_in: object = None
         """The test in which a call has written rows since `drain` has last looked."""
+        self._schema: str | None = None
+        """Where the relay has last found the table."""
         _gauges.observe(self.status)
 
     def status(self) -> OutboxStatus:
@@ -125,6 +128,18 @@ class Outbox(abc.ABC):
     def _has_no_relay(self) -> bool:
         """Says whether only the caller's connection sees the rows, so that the caller must send them."""
         return False
+
+    def _check_schema(self, schema: str) -> None:
+        """Refuses a transaction whose table no relay reads, such as a tenant's. In a test, `drain` sends its rows."""
+        if schema == self._schema or self._is_test():
+            return
+        self._schema = of_relay = outside_event_loop(Table(self._process().connections).schema)
+        if schema != of_relay:
+            raise KeptlogError(
+                f"The transaction has its table keptlog_outbox in {schema}, but the relay has "
+                f"{f'its own in {of_relay}' if of_relay else 'none'}, so the job would never be sent. "
+                "Keep only one table, in a schema that all connections search."
+            )
 
     def _queues(self) -> Sequence[Queue]:
         return [queue for queue in _registry.all_queues() if (queue._outbox or RemoteQueue.default_outbox) is self]

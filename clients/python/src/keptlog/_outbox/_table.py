@@ -2,7 +2,7 @@
 """All SQL of the outbox, for PostgreSQL, MySQL and SQLite."""
 
 import itertools
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Protocol
@@ -20,6 +20,10 @@ _VALUES_AT_ONCE = 500
 _COLUMNS = "id, stream, queue, kind, subject, key_hash, idempotency_key"
 _SELECT_WHOLE = f"SELECT {_COLUMNS}, body, tx, seq, error FROM keptlog_outbox"
 _SELECT = _SELECT_WHOLE.replace("body", f"CASE WHEN LENGTH(body) <= {_INLINE_BODY_MAX} THEN body END")
+_SCHEMA = (
+    "SELECT current_database() || '.' || relnamespace::regnamespace::text FROM pg_class"
+    " WHERE oid = to_regclass('keptlog_outbox')"
+)
 
 _CREATE = """\
 CREATE TABLE IF NOT EXISTS keptlog_outbox (
@@ -90,12 +94,21 @@ class Table:
                 # In PostgreSQL, IF NOT EXISTS fails if another process creates the same at this moment.
                 self._connection.execute(statement, ())
 
-    def join(self, tx: str, rows: Sequence[Row], is_first: bool) -> bool:
+    def schema(self) -> str | None:
+        """Returns the database and the schema in which PostgreSQL finds the table, unless it is missing."""
+        schema: str | None = self._read(f"SELECT ({_SCHEMA})")[0][0]
+        return schema
+
+    def join(self, tx: str, rows: Sequence[Row], is_first: bool, check_schema: Callable[[str], None]) -> bool:
         """Inserts the rows into an open transaction. It returns False instead if that is read-only."""
         # In PostgreSQL, an insert that fails would abort the transaction.
         is_postgres = self._connection.dialect == "postgresql"
-        if is_first and is_postgres and self._read("SELECT current_setting('transaction_read_only')")[0][0] == "on":
-            return False
+        if is_first and is_postgres:
+            ((read_only, schema),) = self._read(f"SELECT current_setting('transaction_read_only'), ({_SCHEMA})")
+            if read_only == "on":
+                return False
+            if schema is not None:
+                check_schema(schema)
         try:
             self.insert(tx, rows)
         except Exception as error:

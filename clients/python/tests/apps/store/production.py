@@ -125,6 +125,28 @@ def a_connection_without_autocommit_joins():
     assert arrived() == ["committed"]
 
 
+def a_table_that_no_relay_reads_is_refused():
+    if connection.vendor != "postgresql":
+        return
+    with transaction.atomic(), connection.cursor() as cursor:
+        cursor.execute("CREATE SCHEMA acme; CREATE TABLE acme.keptlog_outbox (LIKE keptlog_outbox INCLUDING ALL)")
+        cursor.execute("SET LOCAL search_path = acme, public")
+        assert ".acme, but the relay has its own in" in error_of(lambda: ship.send("of a tenant"))
+        cursor.execute("DROP TABLE acme.keptlog_outbox")
+        ship.send("shared")
+    assert arrived() == ["shared"]
+
+
+def the_relay_leaves_the_pool_to_the_application():
+    if connection.vendor != "postgresql":
+        return
+    connection.close()
+    with contextlib.ExitStack() as taken:
+        for _ in range(connection.pool.max_size):
+            taken.enter_context(connection.pool.connection())
+        assert keptlog.django.outbox.status().rows == 0
+
+
 # No usual sweep helps, so each job must leave through its own commit.
 _relay.SWEEP_SECONDS = 3_600
 a_missing_table_is_an_error()
@@ -134,4 +156,6 @@ a_read_only_transaction_sends_at_once()
 a_cancellation_joins()
 atomic_requests_join()
 a_connection_without_autocommit_joins()
+a_table_that_no_relay_reads_is_refused()
+the_relay_leaves_the_pool_to_the_application()
 print(transaction.atomic(ship.send)("at the exit").id)

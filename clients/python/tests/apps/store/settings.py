@@ -5,6 +5,7 @@ import os
 
 if "PGDATABASE" in os.environ:
     database = {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ["PGDATABASE"]}
+    database["OPTIONS"] = {"pool": True}
 else:
     database = {"ENGINE": "django.db.backends.sqlite3", "NAME": os.environ["STORE_DATABASE"]}
 

@@ -65,7 +65,11 @@ class DjangoOutbox(Outbox):
 
     def _connect(self) -> _Statements:
         connection = connections.create_connection(self._alias)
-        connection.settings_dict = connection.settings_dict | {"AUTOCOMMIT": True}
+        # The relay keeps its connections, so it must not take them from the application's pool. Nor may it open that
+        # pool before a server forks, or read uncommitted rows in MySQL.
+        options = connection.settings_dict["OPTIONS"].items()
+        own_options = {name: value for name, value in options if name not in ("pool", "isolation_level")}
+        connection.settings_dict = connection.settings_dict | {"AUTOCOMMIT": True, "OPTIONS": own_options}
         connection.inc_thread_sharing()
         return _Statements(connection)
 
@@ -110,10 +114,11 @@ class DjangoOutbox(Outbox):
         if not connection.in_atomic_block or not connection.commit_on_exit:
             if not self._has_no_relay():
                 self._process().relay.hurry()
-            return table.join(self._manual.setdefault(connection, str(uuid.uuid4())), rows, is_first=True)
+            tx = self._manual.setdefault(connection, str(uuid.uuid4()))
+            return table.join(tx, rows, is_first=True, check_schema=self._check_schema)
         earlier = next(self._hooks(), None)
         tx = earlier.tx if earlier else str(uuid.uuid4())
-        if not table.join(tx, rows, is_first=earlier is None):
+        if not table.join(tx, rows, is_first=earlier is None, check_schema=self._check_schema):
             return False
         connection.on_commit(_AfterCommit(tx, rows, self._after_commit))
         return True
