@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.spring;
 
+import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.Outbox;
 import io.keptlog.client.tasks.OutboxStatus;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.TimeGauge;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigureOrder;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -52,23 +55,36 @@ final class KeptlogOutboxAutoConfiguration {
     }
 
     @Bean
-    SmartLifecycle keptlogOutboxSweeps(Outbox outbox) {
-        return new Sweeps(outbox);
+    SmartLifecycle keptlogOutboxSweeps(Outbox outbox, ConfigurableListableBeanFactory beans) {
+        return new Sweeps(outbox, beans);
     }
 
     /** Starts after the application's migrations, and before its web server and its workers. */
     private static final class Sweeps implements SmartLifecycle {
         private final Outbox outbox;
+        private final ConfigurableListableBeanFactory beans;
         private volatile boolean isRunning;
 
-        Sweeps(Outbox outbox) {
+        Sweeps(Outbox outbox, ConfigurableListableBeanFactory beans) {
             this.outbox = outbox;
+            this.beans = beans;
         }
 
         @Override
         public void start() {
-            outbox.start();
+            if (hasSender()) {
+                outbox.start();
+            } else {
+                outbox.standBy();
+            }
             isRunning = true;
+        }
+
+        /** An application that has only events must not get a table. The starter's own worker always takes Jobs. */
+        private boolean hasSender() {
+            return Stream.of(beans.getBeanNamesForType(Jobs.class, true, false))
+                    .flatMap(jobs -> Stream.of(beans.getDependentBeans(jobs)))
+                    .anyMatch(bean -> !bean.equals("keptlogWorker"));
         }
 
         @Override

@@ -3,11 +3,13 @@ package io.keptlog.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.keptlog.client.tasks.JobState;
 import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.Outbox;
+import io.keptlog.client.tasks.OutboxException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +17,7 @@ import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.context.ApplicationContext;
+import org.springframework.jdbc.BadSqlGrammarException;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
@@ -178,6 +181,7 @@ class OutboxTransactionsTest extends WithOutbox {
             application()
                     .withConfiguration(AutoConfigurations.of(KeptlogOutboxAutoConfiguration.class))
                     .withBean(DataSource.class, () -> single)
+                    .withBean(Sender.class)
                     .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(single))
                     .run(context -> {
                         assertThatIllegalStateException()
@@ -190,6 +194,57 @@ class OutboxTransactionsTest extends WithOutbox {
                                 .contains("needs a pool"));
                     });
         }
+    }
+
+    @Test
+    void anApplicationWithoutJobsGetsNoTableUntilItSendsOne() {
+        var transaction = new TransactionTemplate(new JdbcTransactionManager(pool));
+        withoutSender().run(context -> {
+            context.getBean(KeptlogWorker.class).drain();
+            assertThatThrownBy(this::rows).isInstanceOf(BadSqlGrammarException.class);
+            assertThat(context.getBean(Outbox.class).status().error()).isNull();
+
+            transaction.execute(status -> context.getBean(Jobs.class).send(new Mail("first")));
+            awaitRows(0);
+            assertThat(mails(JobState.READY)).containsExactly("first");
+            transaction.execute(status -> leaveRow());
+            awaitRows(0);
+        });
+        transaction.execute(status -> leaveRow());
+        withoutSender().run(context -> awaitRows(0));
+    }
+
+    /** Only a sweep finds this row. */
+    private int leaveRow() {
+        return database()
+                .sql("insert into keptlog_outbox (id, tx, stream, queue, kind, body) values (?, 'a', ?, 'default', ?, ?)")
+                .params(
+                        "01900000-0000-7000-8000-000000000000",
+                        stream,
+                        "cancel_name",
+                        "{\"task\": \"Mail\", \"name\": \"a\"}")
+                .update();
+    }
+
+    @Test
+    void aTableThatNoRelayReadsIsRefused() {
+        shop().run(context -> {
+            Jobs jobs = context.getBean(Jobs.class);
+            transactionOf(context).executeWithoutResult(status -> {
+                database()
+                        .sql("create schema acme; create table acme.keptlog_outbox as table keptlog_outbox;"
+                                + " set schema acme")
+                        .update();
+                assertThatThrownBy(() -> jobs.send(new Mail("of a tenant")))
+                        .isInstanceOf(OutboxException.class)
+                        .hasMessageContaining("another database or schema (ACME)");
+                assertThat(rows()).isZero();
+                database().sql("set schema public").update();
+                jobs.send(new Mail("shared"));
+            });
+            awaitRows(0);
+            assertThat(mails(JobState.READY)).containsExactly("shared");
+        });
     }
 
     @Test

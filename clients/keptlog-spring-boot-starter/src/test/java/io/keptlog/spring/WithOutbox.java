@@ -29,6 +29,8 @@ abstract class WithOutbox extends WithServer {
 
     record Mail(String text) implements Task<String> {}
 
+    record Sender(Jobs jobs) {}
+
     WithOutbox() {
         pool.setJdbcUrl("jdbc:h2:mem:" + stream);
         pool.setMinimumIdle(1);
@@ -40,6 +42,10 @@ abstract class WithOutbox extends WithServer {
     }
 
     ApplicationContextRunner withoutManager() {
+        return withoutSender().withBean(Sender.class);
+    }
+
+    ApplicationContextRunner withoutSender() {
         return application()
                 .withConfiguration(AutoConfigurations.of(KeptlogOutboxAutoConfiguration.class))
                 .withPropertyValues("keptlog.client.stream=" + stream, "keptlog.client.worker.auto-startup=false")

@@ -39,8 +39,9 @@ public final class Outbox implements AutoCloseable {
     private final ScopedValue<Current> scope = ScopedValue.newInstance();
     private final AtomicReference<@Nullable BiFunction<String, String, RemoteQueue>> queues = new AtomicReference<>();
     private final Thread exitHook = new Thread(this::finish, "keptlog-outbox-exit");
-    private volatile boolean mustCreateTable;
-    private volatile boolean hasTriedToCreate;
+    private final boolean createsTable;
+    private volatile boolean isPrepared;
+    private volatile boolean hasTriedToPrepare;
 
     /** Statements of the application, and calls of {@link Jobs} in the same thread. */
     public interface Work<T extends @Nullable Object> {
@@ -51,10 +52,10 @@ public final class Outbox implements AutoCloseable {
         database = new OutboxDatabase(settings.dataSource);
         source = settings.source;
         autoStart = settings.autoStart;
-        mustCreateTable = settings.createTable;
+        createsTable = settings.createTable;
         relay = new OutboxRelay(
                 database, (stream, name) -> Objects.requireNonNull(queues.get()).apply(stream, name));
-        sweeps = new OutboxSweeps(database, relay, this::createTable);
+        sweeps = new OutboxSweeps(database, relay, this::prepareTable);
     }
 
     /** @param dataSource the application's pool for PostgreSQL, MySQL, MariaDB, SQLite or H2 */
@@ -112,8 +113,18 @@ public final class Outbox implements AutoCloseable {
     /** Creates a missing table, and begins to sweep. Call it only after {@code autoStart(false)} or {@link #stop}. */
     public void start() {
         if (queues.get() != null) {
-            tryToCreateTable();
+            tryToPrepareTable();
             sweeps.start();
+        }
+    }
+
+    /**
+     * Like {@link #start}, for an application that may never use jobs. It sweeps a table that exists. Otherwise it
+     * leaves the database alone and reports nothing, until a call needs the table.
+     */
+    public void standBy() {
+        if (queues.get() != null) {
+            sweeps.standBy();
         }
     }
 
@@ -158,26 +169,26 @@ public final class Outbox implements AutoCloseable {
         }
     }
 
-    private void createTable() {
-        if (mustCreateTable) {
-            if (database.run(OutboxTable::createIfMissing)) {
+    private void prepareTable() {
+        if (!isPrepared) {
+            if (database.prepare(createsTable)) {
                 OutboxRelay.LOG.log(Level.INFO, "The outbox has created its table keptlog_outbox.");
             }
-            mustCreateTable = false;
+            isPrepared = true;
         }
     }
 
     /** After a failure, the sweeps report the cause and try again, and a call that needs the table gets its SQL. */
-    private void tryToCreateTable() {
-        if (hasTriedToCreate) {
-            return;
+    private void tryToPrepareTable() {
+        if (!hasTriedToPrepare) {
+            try {
+                prepareTable();
+            } catch (OutboxException e) {
+                OutboxRelay.LOG.log(Level.DEBUG, "The outbox could not prepare its table.", e);
+            }
+            hasTriedToPrepare = true;
         }
-        try {
-            createTable();
-        } catch (OutboxException e) {
-            OutboxRelay.LOG.log(Level.DEBUG, "The outbox could not create its table.", e);
-        }
-        hasTriedToCreate = true;
+        sweeps.endStandby();
     }
 
     private @Nullable Current current() {
@@ -208,20 +219,27 @@ public final class Outbox implements AutoCloseable {
      * @param jobs by the id of their row, the addresses that are to learn where their jobs are stored
      */
     void write(List<OutboxRow> rows, Map<String, List<JobAddress>> jobs) {
-        tryToCreateTable();
+        tryToPrepareTable();
         Current current = current();
         if (current != null && current.phase() == Phase.WRITABLE) {
             OutboxTransaction joined = current.transaction();
-            joined.join(relay, jobs);
-            var unused = database.runOn(
-                    Objects.requireNonNull(current.connection()), table -> table.insert(rows, joined.id()));
+            var unused = database.runOn(Objects.requireNonNull(current.connection()), table -> {
+                if (!joined.hasRows()) {
+                    database.requireTableOfRelay(table);
+                }
+                joined.join(relay, jobs);
+                return table.insert(rows, joined.id());
+            });
             return;
         }
         var own = new OutboxTransaction();
         own.join(relay, jobs);
         try {
             Connection idle = current != null && current.phase() == Phase.ENDED ? current.connection() : null;
-            var unused = database.runAndCommit(idle, table -> table.insert(rows, own.id()));
+            var unused = database.runAndCommit(idle, table -> {
+                database.requireTableOfRelay(table);
+                return table.insert(rows, own.id());
+            });
         } finally {
             own.committed();
         }
@@ -229,7 +247,7 @@ public final class Outbox implements AutoCloseable {
 
     /** Reads on this thread's connection if it has one, so that it sees its own rows and needs no second connection. */
     <T> T read(OutboxTable.Work<T> work) {
-        tryToCreateTable();
+        tryToPrepareTable();
         Current current = current();
         Connection held = current == null ? null : current.connection();
         return held == null ? database.run(work) : database.runOn(held, work);
@@ -242,7 +260,6 @@ public final class Outbox implements AutoCloseable {
 
     /** Sends all committed rows now, and those of this thread's open transaction, which a test may never commit. */
     void flush() {
-        tryToCreateTable();
         try {
             sweeps.sweep(false, () -> false);
         } catch (OutboxException e) {

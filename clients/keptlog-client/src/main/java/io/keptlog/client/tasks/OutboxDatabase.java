@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.tasks;
 
+import io.keptlog.client.tasks.OutboxTable.Location;
 import io.keptlog.client.tasks.OutboxTable.Work;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +19,8 @@ final class OutboxDatabase implements OutboxTable.Access {
     private volatile @Nullable OutboxDialect dialect;
     /** Asking costs a statement, so one connection answers for the whole pool. */
     private volatile boolean mayReadDirty = true;
+    /** Where the relay has last found the table. */
+    private volatile Optional<Location> home = Optional.empty();
 
     OutboxDatabase(DataSource dataSource) {
         this.dataSource = dataSource;
@@ -54,6 +60,43 @@ final class OutboxDatabase implements OutboxTable.Access {
                 connection.setTransactionIsolation(Connection.TRANSACTION_READ_UNCOMMITTED);
             }
         }
+    }
+
+    /**
+     * Notes where the relay finds the table. A new thread asks, because a pool may choose by the caller's context.
+     *
+     * @return whether it has created the table
+     */
+    boolean prepare(boolean createsTable) {
+        Work<Boolean> work = table -> {
+            boolean isNew = createsTable && table.createIfMissing();
+            home = table.location();
+            return isNew;
+        };
+        Thread.Builder threads =
+                Thread.ofPlatform().name("keptlog-outbox-table").daemon().inheritInheritableThreadLocals(false);
+        try {
+            return CompletableFuture.supplyAsync(() -> run(work), threads::start)
+                    .join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : e;
+        }
+    }
+
+    /** Refuses a table that no relay reads, such as that of a tenant. A missing one is left to the insert. */
+    void requireTableOfRelay(OutboxTable table) throws SQLException {
+        Optional<Location> found = table.location();
+        if (found.isEmpty() || found.equals(home)) {
+            return;
+        }
+        // The table or the pool may have moved since the relay has looked.
+        var unused = prepare(false);
+        if (found.equals(home)) {
+            return;
+        }
+        throw new SQLException("This connection has its table keptlog_outbox in another database or schema ("
+                + found.get().schema() + ") than the relay, so the job would never be sent. Keep one table that all"
+                + " connections share, or do without an outbox (keptlog.client.outbox.enabled=false).");
     }
 
     /** Runs the work in whichever transaction the connection has. */

@@ -72,6 +72,18 @@ enum OutboxDialect {
         return this == POSTGRESQL ? "OCTET_LENGTH" : "LENGTH";
     }
 
+    /** A query for the database and schema of the connection's table. In PostgreSQL, it has no row without a table. */
+    String schemaQuery() {
+        return switch (this) {
+            case POSTGRESQL ->
+                "SELECT current_database() || '.' || relnamespace::regnamespace::text FROM pg_class"
+                        + " WHERE oid = to_regclass('keptlog_outbox')";
+            case MYSQL -> "SELECT COALESCE(DATABASE(), '')";
+            case SQLITE -> "SELECT 'main'";
+            case H2 -> "SELECT CURRENT_SCHEMA";
+        };
+    }
+
     boolean isMissingTable(SQLException failure) {
         String state = String.valueOf(failure.getSQLState());
         return switch (this) {

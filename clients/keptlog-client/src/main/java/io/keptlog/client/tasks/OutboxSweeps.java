@@ -26,6 +26,9 @@ final class OutboxSweeps {
     private final OutboxRelay relay;
     private final Runnable prepareTable;
     private volatile OutboxStatus status = OutboxStatus.EMPTY;
+    /** Whether nothing has needed the outbox yet, so that a table which it cannot use is no problem. */
+    private volatile boolean isOnStandby;
+
     private @Nullable Running running;
 
     private record Running(Thread thread, CountDownLatch stop) {}
@@ -50,6 +53,30 @@ final class OutboxSweeps {
         }
     }
 
+    /** Like {@link #start}, but it creates no table, and the thread ends quietly if it finds none. */
+    synchronized void standBy() {
+        if (running == null) {
+            isOnStandby = true;
+            start();
+        }
+    }
+
+    void endStandby() {
+        if (isOnStandby) {
+            restart();
+        }
+    }
+
+    private synchronized void restart() {
+        boolean wasOnStandby = isOnStandby;
+        isOnStandby = false;
+        if (wasOnStandby && running != null) {
+            running.stop.countDown();
+            running = null;
+            start();
+        }
+    }
+
     /** It does not interrupt the thread, because some drivers close their database then. */
     synchronized void stop() throws InterruptedException {
         Running stopped = running;
@@ -69,7 +96,7 @@ final class OutboxSweeps {
                 if (retriesRefused) {
                     nextRetryNanos = System.nanoTime() + SLOW_INTERVAL.toNanos();
                 }
-                pause = sweepAndReport(retriesRefused, () -> stop.getCount() == 0);
+                pause = sweepAndReport(retriesRefused, stop);
             } while (!stop.await(pause.toMillis(), TimeUnit.MILLISECONDS));
         } catch (InterruptedException e) {
             OutboxRelay.LOG.log(Level.WARNING, "The outbox no longer sweeps, because its thread was interrupted.", e);
@@ -77,16 +104,25 @@ final class OutboxSweeps {
     }
 
     /** Returns the time until the next sweep. */
-    private Duration sweepAndReport(boolean retriesRefused, BooleanSupplier isStopped) {
+    private Duration sweepAndReport(boolean retriesRefused, CountDownLatch stop) {
+        BooleanSupplier isStopped = () -> stop.getCount() == 0;
+        boolean isNeeded = !isOnStandby;
         try {
-            prepareTable.run();
+            if (isNeeded) {
+                prepareTable.run();
+            }
             sweep(retriesRefused, isStopped);
             return INTERVAL;
         } catch (RuntimeException | Error e) {
+            boolean isUnusable = e instanceof OutboxException failure && database.isUnusable(failure);
+            if (isUnusable && !isNeeded) {
+                OutboxRelay.LOG.log(Level.DEBUG, "The outbox rests until a call needs its table.", e);
+                stop.countDown();
+                return INTERVAL;
+            }
             OutboxStatus before = status;
             String error = e instanceof OutboxException ? String.valueOf(e.getMessage()) : e.toString();
             status = new OutboxStatus(before.rows(), before.refused(), before.oldest(), error);
-            boolean isUnusable = e instanceof OutboxException failure && database.isUnusable(failure);
             if (isUnusable && !error.equals(before.error())) {
                 OutboxRelay.LOG.log(Level.WARNING, "Jobs cannot join transactions. " + error);
             } else if (!isUnusable && !isStopped.getAsBoolean()) {

@@ -12,6 +12,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,9 @@ final class OutboxTable {
 
     /** A row as a sweep sees it. */
     record Entry(long seq, String tx, String queuePath) {}
+
+    /** Where a connection finds the table. The URL may contain a password, so no message shows it. */
+    record Location(String url, String schema) {}
 
     /** Some statements on one connection. */
     interface Work<T> {
@@ -78,6 +82,14 @@ final class OutboxTable {
             }
             throw e;
         }
+    }
+
+    /** Returns nothing if the table is known to be missing. */
+    Optional<Location> location() throws SQLException {
+        // The parameters may hold credentials that change.
+        String url = String.valueOf(connection.getMetaData().getURL()).split("\\?", 2)[0];
+        return query(dialect.schemaQuery(), List.of(), row -> new Location(url, row.getString(1))).stream()
+                .findFirst();
     }
 
     int insert(List<OutboxRow> rows, String tx) throws SQLException {
