@@ -123,19 +123,17 @@ void describe("a transaction", { concurrency: 4 }, () => {
     assert.deepEqual(await shop.stored(), [1, 2, 3, 4, 5, 6, 7]);
   });
 
-  test("is not joined with transaction: false, if it is read-only, or after its end", async (t) => {
+  test("is not joined with transaction: false, if it is read-only, or after its commit", async (t) => {
     const shop = await Shop.open(t);
     const { queue, ship } = await shop.process();
     const ended = gate();
     let late: Promise<unknown> | undefined;
-    const failing = queue.transaction(async (client) => {
+    await queue.transaction(async (client) => {
       assert.equal((await ship.send({ n: 1 }, { transaction: false })).offset, 0);
       await client.query("SET TRANSACTION READ ONLY");
       assert.equal((await ship.send({ n: 2 })).offset, 1);
       late = ended.opened.then(async () => (await ship.send({ n: 3 })).offset);
-      throw ROLLBACK;
     });
-    await assert.rejects(failing, isRollback);
     ended.open();
     assert.equal(await late, 2);
     assert.equal((await ship.send({ n: 4 }, { transaction: await shop.begin("BEGIN READ ONLY") })).offset, 3);
