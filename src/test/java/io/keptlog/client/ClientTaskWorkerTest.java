@@ -64,7 +64,8 @@ class ClientTaskWorkerTest extends ClientFixture {
                 .around((job, task, proceed) -> task instanceof Sum ? 1 + (Long) proceed.call() : proceed.call())
                 .around((job, task, proceed) -> task instanceof Sum ? 10 * (Long) proceed.call() : proceed.call())
                 .start();
-        List<Square> squares = IntStream.rangeClosed(1, 300).mapToObj(Square::new).toList();
+        List<Square> squares =
+                IntStream.rangeClosed(1, 300).mapToObj(Square::new).toList();
 
         assertThat(jobs.sendMany(squares, new Sum()).last().result(PATIENCE)).isEqualTo(90_450_501L);
     }
@@ -115,7 +116,12 @@ class ClientTaskWorkerTest extends ClientFixture {
 
         seen.clear();
         worker.drain(Drain.RETRIES);
-        assertThat(seen).hasSize(3).startsWith("ann2", "ann3 last").last().asString().contains("ann is dead", "away");
+        assertThat(seen)
+                .hasSize(3)
+                .startsWith("ann2", "ann3 last")
+                .last()
+                .asString()
+                .contains("ann is dead", "away");
         assertThat(ann.status().state()).isEqualTo(JobState.DEAD);
     }
 

@@ -187,7 +187,8 @@ abstract class Run {
             return Result.STOPPED;
         }
         // An application's own shutdown can interrupt a handler before the worker does.
-        boolean isShutDown = left.state == State.HELD && thrown instanceof InterruptedException && own.first.isStopping();
+        boolean isShutDown =
+                left.state == State.HELD && thrown instanceof InterruptedException && own.first.isStopping();
         return switch (isShutDown ? State.STOPPING : left.state) {
             case HELD -> thrown == null ? Result.DONE : new Result(State.HELD, thrown);
             case STOPPING -> {
@@ -203,8 +204,10 @@ abstract class Run {
                 yield new Result(State.TIMED_OUT, timedOut);
             }
             // A handler that catches its interrupt and returns has not done the work.
-            case LOST -> new Result(
-                    State.LOST, thrown != null ? thrown : new InterruptedException("The handler's claim was lost."));
+            case LOST ->
+                new Result(
+                        State.LOST,
+                        thrown != null ? thrown : new InterruptedException("The handler's claim was lost."));
         };
     }
 
@@ -331,7 +334,11 @@ abstract class Run {
             running.events.forEach(event -> end(event.claimedJob(), Outcome.UNREPORTED));
         } else {
             Outcome rejection = job.rejection();
-            end(job, rejection != null ? rejection : job.tries.afterFailure(Outcome.failed(job.event, running.timedOut())));
+            end(
+                    job,
+                    rejection != null
+                            ? rejection
+                            : job.tries.afterFailure(Outcome.failed(job.event, running.timedOut())));
         }
         giveBackRest();
     }

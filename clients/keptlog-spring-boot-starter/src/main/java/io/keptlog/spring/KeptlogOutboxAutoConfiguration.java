@@ -130,10 +130,14 @@ final class KeptlogOutboxAutoConfiguration {
         @Bean
         MeterBinder keptlogOutboxMetrics(ObjectProvider<Outbox> outbox) {
             return registry -> {
-                Gauge.builder("keptlog.outbox.rows", () -> outbox.getObject().status().rows())
+                Gauge.builder(
+                                "keptlog.outbox.rows",
+                                () -> outbox.getObject().status().rows())
                         .description("Rows in the outbox that Keptlog has not confirmed")
                         .register(registry);
-                Gauge.builder("keptlog.outbox.refused", () -> outbox.getObject().status().refused())
+                Gauge.builder(
+                                "keptlog.outbox.refused",
+                                () -> outbox.getObject().status().refused())
                         .description("Rows in the outbox that Keptlog has refused")
                         .register(registry);
                 TimeGauge.builder(

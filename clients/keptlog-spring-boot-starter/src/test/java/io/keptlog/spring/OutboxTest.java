@@ -151,7 +151,10 @@ class OutboxTest extends WithOutbox {
             awaitRows(0);
             assertThat(mails(JobState.READY)).containsExactlyInAnyOrder("part", "behind");
             assertThat(mails(JobState.SCHEDULED)).containsExactly("later");
-            assertThat(context.getBean(Jobs.class).job(Mail.class, ids.getFirst()).status().state())
+            assertThat(context.getBean(Jobs.class)
+                            .job(Mail.class, ids.getFirst())
+                            .status()
+                            .state())
                     .isEqualTo(JobState.HELD);
         });
     }
@@ -165,7 +168,8 @@ class OutboxTest extends WithOutbox {
             JobHandle<String> byId = transaction.execute(status -> {
                 jobs.send(new Mail("cancelled by name"), SendOptions.unique("reminder"));
                 jobs.send(new Mail("replaced"), SendOptions.replace("draft"));
-                jobs.send(new Mail("of another key"), SendOptions.replace("draft").withKey("acme"));
+                jobs.send(
+                        new Mail("of another key"), SendOptions.replace("draft").withKey("acme"));
                 return jobs.send(new Mail("cancelled by id"));
             });
             transaction.executeWithoutResult(status -> {
@@ -194,8 +198,9 @@ class OutboxTest extends WithOutbox {
         shop().run(context -> {
             Jobs jobs = context.getBean(Jobs.class);
             JobHandle<String> old = jobs.send(new Mail("old"), LATER.withReplace("reminder"));
-            transactionOf(context).executeWithoutResult(status -> jobs.send(new Mail("new"), LATER.withReplace("reminder"))
-                    .cancel());
+            transactionOf(context)
+                    .executeWithoutResult(status -> jobs.send(new Mail("new"), LATER.withReplace("reminder"))
+                            .cancel());
             awaitRows(0);
             await().atMost(PATIENCE).until(() -> old.status().state() == JobState.SKIPPED);
             assertThat(mails(JobState.SCHEDULED)).isEmpty();
@@ -247,10 +252,12 @@ class OutboxTest extends WithOutbox {
                 .update();
 
         shop().run(context -> {
-            await().atMost(PATIENCE).until(() -> context.getBean(Outbox.class).status().refused() == 1);
+            await().atMost(PATIENCE)
+                    .until(() -> context.getBean(Outbox.class).status().refused() == 1);
             assertThat(mails(JobState.READY)).containsExactlyInAnyOrder("before", "other");
-            Health health = Objects.requireNonNull(context.getBean("keptlogOutboxHealthIndicator", HealthIndicator.class)
-                    .health());
+            Health health =
+                    Objects.requireNonNull(context.getBean("keptlogOutboxHealthIndicator", HealthIndicator.class)
+                            .health());
             assertThat(health.getStatus()).isEqualTo(Status.UP);
             assertThat(health.getDetails()).containsEntry("rows", 2L).containsKey("error");
             var meters = new SimpleMeterRegistry();
@@ -277,7 +284,8 @@ class OutboxTest extends WithOutbox {
             }
             assertThat(mails(JobState.READY)).isEmpty();
 
-            Stream.of(sql.split(";\n?")).forEach(statement -> database().sql(statement).update());
+            Stream.of(sql.split(";\n?"))
+                    .forEach(statement -> database().sql(statement).update());
             send.run();
             awaitRows(0);
             assertThat(mails(JobState.READY)).containsExactly("sent");
@@ -306,8 +314,8 @@ class OutboxTest extends WithOutbox {
             outbox.stop();
             outbox.transaction(connection -> jobs.send(new Mail("committed")));
             assertThatIllegalStateException()
-                    .isThrownBy(() -> outbox.transaction(connection -> jobs.send(new Mail("rolled back"))
-                            .result(PATIENCE)));
+                    .isThrownBy(() -> outbox.transaction(
+                            connection -> jobs.send(new Mail("rolled back")).result(PATIENCE)));
             try (Connection connection = pool.getConnection()) {
                 assertThatThrownBy(() -> outbox.join(connection, same -> 0)).hasMessageContaining("auto-commit");
                 connection.setAutoCommit(false);

@@ -167,9 +167,8 @@ class OutboxTransactionsTest extends WithOutbox {
             status.setRollbackOnly();
             context.getBean(Jobs.class).send(new Mail("uncommitted"));
             // A drain sweeps first, and in another thread it has no transaction of its own.
-            CompletableFuture.runAsync(context.getBean(Jobs.class)
-                            .newWorker()
-                            .task(Mail.class, (task, job) -> "ran")::drain)
+            CompletableFuture.runAsync(
+                            context.getBean(Jobs.class).newWorker().task(Mail.class, (task, job) -> "ran")::drain)
                     .join();
             assertThat(mails(JobState.DONE)).isEmpty();
         }));
@@ -185,9 +184,8 @@ class OutboxTransactionsTest extends WithOutbox {
                     .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(single))
                     .run(context -> {
                         assertThatIllegalStateException()
-                                .isThrownBy(() -> transactionOf(context)
-                                        .execute(status ->
-                                                context.getBean(Jobs.class).send(new Mail("unsent"))))
+                                .isThrownBy(() -> transactionOf(context).execute(status -> context.getBean(Jobs.class)
+                                        .send(new Mail("unsent"))))
                                 .withMessageContaining("SingleConnectionDataSource");
                         await().atMost(PATIENCE).untilAsserted(() -> assertThat(
                                         context.getBean(Outbox.class).status().error())
@@ -217,7 +215,8 @@ class OutboxTransactionsTest extends WithOutbox {
     /** Only a sweep finds this row. */
     private int leaveRow() {
         return database()
-                .sql("insert into keptlog_outbox (id, tx, stream, queue, kind, body) values (?, 'a', ?, 'default', ?, ?)")
+                .sql(
+                        "insert into keptlog_outbox (id, tx, stream, queue, kind, body) values (?, 'a', ?, 'default', ?, ?)")
                 .params(
                         "01900000-0000-7000-8000-000000000000",
                         stream,

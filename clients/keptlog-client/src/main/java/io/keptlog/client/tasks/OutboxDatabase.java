@@ -115,8 +115,9 @@ final class OutboxDatabase implements OutboxTable.Access {
      */
     <T> T runAndCommit(@Nullable Connection idle, Work<T> work) {
         try (Connection borrowed = idle == null ? dataSource.getConnection() : null) {
-            return commit(idle != null ? idle : Objects.requireNonNull(borrowed), (Connection connection) ->
-                    work.run(tableOn(connection)));
+            return commit(
+                    idle != null ? idle : Objects.requireNonNull(borrowed),
+                    (Connection connection) -> work.run(tableOn(connection)));
         } catch (SQLException e) {
             throw explained(e);
         }

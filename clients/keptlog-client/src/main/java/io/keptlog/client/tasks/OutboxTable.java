@@ -123,7 +123,8 @@ final class OutboxTable {
         return query(
                 "SELECT seq, tx, stream, queue FROM keptlog_outbox WHERE seq > ? ORDER BY seq LIMIT " + limit,
                 List.of(afterSeq),
-                row -> new Entry(row.getLong(1), row.getString(2), OutboxRow.pathOf(row.getString(3), row.getString(4))));
+                row -> new Entry(
+                        row.getLong(1), row.getString(2), OutboxRow.pathOf(row.getString(3), row.getString(4))));
     }
 
     List<OutboxRow> rowsOf(Collection<String> transactions, int limit) throws SQLException {
@@ -141,7 +142,8 @@ final class OutboxTable {
 
     /** Whether a row has one of these as its subject or its id. */
     boolean hasRelated(Collection<String> subjects) throws SQLException {
-        String sql = "SELECT seq FROM keptlog_outbox WHERE subject IN ? OR id IN ? LIMIT 1".replace("?", list(subjects));
+        String sql =
+                "SELECT seq FROM keptlog_outbox WHERE subject IN ? OR id IN ? LIMIT 1".replace("?", list(subjects));
         List<String> twice = new ArrayList<>(subjects);
         twice.addAll(subjects);
         return !query(sql, twice, row -> row.getLong(1)).isEmpty();
@@ -171,7 +173,8 @@ final class OutboxTable {
 
     /** Returns false if another relay has been faster. */
     boolean storeBound(String id, String body) throws SQLException {
-        String sql = "UPDATE keptlog_outbox SET kind = 'cancel_bounded', body = ? WHERE id = ? AND kind = 'cancel_name'";
+        String sql =
+                "UPDATE keptlog_outbox SET kind = 'cancel_bounded', body = ? WHERE id = ? AND kind = 'cancel_name'";
         return change(sql, List.of(body, id)) > 0;
     }
 

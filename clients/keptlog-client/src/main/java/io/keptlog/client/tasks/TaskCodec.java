@@ -115,8 +115,9 @@ final class TaskCodec {
             throw new IllegalArgumentException(nameOf(task) + " must be written as a JSON object.");
         }
         if (payload.length > PAYLOAD_MAX_BYTES) {
-            throw new IllegalArgumentException(nameOf(task) + " has " + payload.length
-                    + " bytes as JSON, but a job can have at most 1 MiB. Send an id, and load the rest in the handler.");
+            throw new IllegalArgumentException(
+                    nameOf(task) + " has " + payload.length
+                            + " bytes as JSON, but a job can have at most 1 MiB. Send an id, and load the rest in the handler.");
         }
         return new Payload(payload, members.header());
     }
@@ -143,8 +144,7 @@ final class TaskCodec {
             task = beginsAsObject(payload) ? json.readValue(payload, type) : null;
         } catch (JacksonException e) {
             throw isObject(payload)
-                    ? new UnfitJobException(
-                            "The job does not fit " + type.getName() + ": " + e.getMessage(), true, e)
+                    ? new UnfitJobException("The job does not fit " + type.getName() + ": " + e.getMessage(), true, e)
                     : noObject(e);
         }
         if (task == null) {

@@ -224,7 +224,9 @@ public final class TaskWorker implements AutoCloseable {
         }
 
         private Builder add(TaskDefinition<?> task) {
-            if (tasks.stream().anyMatch(one -> one.queue().equals(task.queue()) && one.name().equals(task.name()))) {
+            if (tasks.stream()
+                    .anyMatch(one ->
+                            one.queue().equals(task.queue()) && one.name().equals(task.name()))) {
                 throw new IllegalArgumentException(
                         "The queue \"" + task.queue() + "\" already has a task named \"" + task.name() + "\".");
             }
@@ -383,7 +385,11 @@ public final class TaskWorker implements AutoCloseable {
             Map<String, String> all = new HashMap<>(jobs.queue(name).remote().options());
             all.putAll(options.getOrDefault(name, Map.of()));
             var code = new WorkedQueue.Code(
-                    List.copyOf(tasks), Map.copyOf(schedules.getOrDefault(name, Map.of())), all, List.copyOf(hooks), scope);
+                    List.copyOf(tasks),
+                    Map.copyOf(schedules.getOrDefault(name, Map.of())),
+                    all,
+                    List.copyOf(hooks),
+                    scope);
             return new WorkedQueue(jobs, name, code, new QueueListener(listeners.apply(name)));
         }
     }
