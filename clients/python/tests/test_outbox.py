@@ -430,6 +430,31 @@ def test_only_a_transaction_of_the_outboxs_database_is_taken(shop, tmp_path):
     elsewhere.dispose()
 
 
+@pytest.mark.parametrize("dialect", ["mysql", "mariadb"])
+def test_mysql_refuses_a_transaction_that_uses_another_database(no_relay, dialect, tmp_path, monkeypatch):
+    """SQLite stands in for MySQL. It runs the real statements, and gets the function DATABASE from this test."""
+
+    def use(connection, database):
+        connection.create_function("DATABASE", 0, lambda: database)
+
+    engine = sqlalchemy.create_engine(f"sqlite:///{tmp_path}/shop")
+    sqlalchemy.event.listen(engine, "connect", lambda connection, _: use(connection, "shop"))
+    shop = Shop(engine)
+    with contextlib.closing(shop.outbox), engine.connect() as connection:
+        shop.outbox.create_table()
+        monkeypatch.setattr(engine.dialect, "name", dialect)
+        ship = shop.ship.with_options(transaction=connection)
+        use(connection.connection, "acme")
+        with pytest.raises(keptlog.KeptlogError, match="in acme, but the relay has its own in shop"):
+            ship.send("of a tenant")
+        use(connection.connection, "shop")
+        job = ship.send("shared")
+        connection.commit()
+
+        assert connection.exec_driver_sql("SELECT id FROM keptlog_outbox").scalars().all() == [job.id]
+    engine.dispose()
+
+
 def test_the_relay_makes_no_transaction_on_sqlite_fail_that_reads_first(no_relay, shops, tmp_path, run):
     shop, writes = shops(engine=sqlalchemy.create_engine(f"sqlite:///{tmp_path}/shop")), threading.Event()
     shop.send(1)

@@ -20,10 +20,14 @@ _VALUES_AT_ONCE = 500
 _COLUMNS = "id, stream, queue, kind, subject, key_hash, idempotency_key"
 _SELECT_WHOLE = f"SELECT {_COLUMNS}, body, tx, seq, error FROM keptlog_outbox"
 _SELECT = _SELECT_WHOLE.replace("body", f"CASE WHEN LENGTH(body) <= {_INLINE_BODY_MAX} THEN body END")
-_SCHEMA = (
-    "SELECT current_database() || '.' || relnamespace::regnamespace::text FROM pg_class"
-    " WHERE oid = to_regclass('keptlog_outbox')"
-)
+_SCHEMA = {
+    "postgresql": (
+        "(SELECT current_database() || '.' || relnamespace::regnamespace::text FROM pg_class"
+        " WHERE oid = to_regclass('keptlog_outbox'))"
+    ),
+    "mysql": "DATABASE()",
+    "mariadb": "DATABASE()",
+}
 
 _CREATE = """\
 CREATE TABLE IF NOT EXISTS keptlog_outbox (
@@ -95,18 +99,23 @@ class Table:
                 self._connection.execute(statement, ())
 
     def schema(self) -> str | None:
-        """Returns the database and the schema in which PostgreSQL finds the table, unless it is missing."""
-        schema: str | None = self._read(f"SELECT ({_SCHEMA})")[0][0]
+        """Returns where PostgreSQL finds the table, unless it is missing, or the database in which MySQL seeks it."""
+        expression = _SCHEMA.get(self._connection.dialect)
+        schema: str | None = self._read(f"SELECT {expression}")[0][0] if expression else None
         return schema
 
     def join(self, tx: str, rows: Sequence[Row], is_first: bool, check_schema: Callable[[str], None]) -> bool:
         """Inserts the rows into an open transaction. It returns False instead if that is read-only."""
         # In PostgreSQL, an insert that fails would abort the transaction.
         is_postgres = self._connection.dialect == "postgresql"
-        if is_first and is_postgres:
-            ((read_only, schema),) = self._read(f"SELECT current_setting('transaction_read_only'), ({_SCHEMA})")
-            if read_only == "on":
-                return False
+        if is_first:
+            if is_postgres:
+                sql = f"SELECT current_setting('transaction_read_only'), {_SCHEMA['postgresql']}"
+                ((read_only, schema),) = self._read(sql)
+                if read_only == "on":
+                    return False
+            else:
+                schema = self.schema()
             if schema is not None:
                 check_schema(schema)
         try:
