@@ -449,6 +449,9 @@ def test_mysql_refuses_a_transaction_that_uses_another_database(no_relay, dialec
             ship.send("of a tenant")
         use(connection.connection, "shop")
         job = ship.send("shared")
+        use(connection.connection, "acme")
+        with pytest.raises(keptlog.KeptlogError, match="in acme"):
+            ship.send("of a tenant, after an accepted call")
         connection.commit()
 
         assert connection.exec_driver_sql("SELECT id FROM keptlog_outbox").scalars().all() == [job.id]

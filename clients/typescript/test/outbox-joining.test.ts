@@ -57,6 +57,18 @@ void describe("a transaction", { concurrency: 4 }, () => {
     assert.deepEqual(await shop.stored(), [2, 4, 5]);
   });
 
+  test("refuses a call after it has turned to a table that no relay reads", async (t) => {
+    const [shop, tenant] = [await Shop.open(t), await Shop.open(t)];
+    const { queue, ship } = await shop.process();
+    await queue.transaction(async (client) => {
+      await ship.send({ n: 1 });
+      await client.query(`SET LOCAL search_path = ${tenant.schema}`);
+      await assert.rejects(ship.send({ n: 2 }), /search path differs/);
+    });
+    await shop.emptied();
+    assert.deepEqual([await shop.stored(), await tenant.rows()], [[1], []]);
+  });
+
   test("that has rolled back refuses the calls of its unfinished work", async (t) => {
     const shop = await Shop.open(t);
     const { queue, ship } = await shop.process();

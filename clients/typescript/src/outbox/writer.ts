@@ -73,7 +73,8 @@ function joining(outbox: Outbox, connection: Queryable, own: Transaction | undef
   const { relay } = outbox;
   return async (subjects, makeRows) => {
     const rows = makeRows();
-    if (!own?.isWritable && !(await relay.table.isWritable(connection, own !== undefined))) {
+    // Each call asks, because a transaction can turn to another schema between two calls.
+    if (!(await relay.table.isWritable(connection, own !== undefined)) && !own?.isWritable) {
       return await outside(outbox)(subjects, makeRows);
     }
     if (own !== undefined) own.isWritable = true;

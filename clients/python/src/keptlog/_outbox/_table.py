@@ -108,16 +108,16 @@ class Table:
         """Inserts the rows into an open transaction. It returns False instead if that is read-only."""
         # In PostgreSQL, an insert that fails would abort the transaction.
         is_postgres = self._connection.dialect == "postgresql"
-        if is_first:
-            if is_postgres:
-                sql = f"SELECT current_setting('transaction_read_only'), {_SCHEMA['postgresql']}"
-                ((read_only, schema),) = self._read(sql)
-                if read_only == "on":
-                    return False
-            else:
-                schema = self.schema()
-            if schema is not None:
-                check_schema(schema)
+        if is_postgres:
+            sql = f"SELECT current_setting('transaction_read_only'), {_SCHEMA['postgresql']}"
+            ((read_only, schema),) = self._read(sql)
+            if is_first and read_only == "on":
+                return False
+        else:
+            schema = self.schema()
+        # A transaction can turn to another schema between two calls.
+        if schema is not None:
+            check_schema(schema)
         try:
             self.insert(tx, rows)
         except Exception as error:

@@ -130,11 +130,12 @@ def a_table_that_no_relay_reads_is_refused():
         return
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute("CREATE SCHEMA acme; CREATE TABLE acme.keptlog_outbox (LIKE keptlog_outbox INCLUDING ALL)")
+        ship.send("before")
         cursor.execute("SET LOCAL search_path = acme, public")
         assert ".acme, but the relay has its own in" in error_of(lambda: ship.send("of a tenant"))
         cursor.execute("DROP TABLE acme.keptlog_outbox")
         ship.send("shared")
-    assert arrived() == ["shared"]
+    assert arrived() == ["before", "shared"]
 
 
 def the_relay_leaves_the_pool_to_the_application():

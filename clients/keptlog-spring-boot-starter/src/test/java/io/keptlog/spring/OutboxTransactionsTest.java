@@ -240,6 +240,10 @@ class OutboxTransactionsTest extends WithOutbox {
                 assertThat(rows()).isZero();
                 database().sql("set schema public").update();
                 jobs.send(new Mail("shared"));
+                database().sql("set schema acme").update();
+                assertThatThrownBy(() -> jobs.send(new Mail("of a tenant, after an accepted call")))
+                        .hasMessageContaining("another database or schema (ACME)");
+                database().sql("set schema public").update();
             });
             awaitRows(0);
             assertThat(mails(JobState.READY)).containsExactly("shared");

@@ -224,9 +224,8 @@ public final class Outbox implements AutoCloseable {
         if (current != null && current.phase() == Phase.WRITABLE) {
             OutboxTransaction joined = current.transaction();
             var unused = database.runOn(Objects.requireNonNull(current.connection()), table -> {
-                if (!joined.hasRows()) {
-                    database.requireTableOfRelay(table);
-                }
+                // A transaction can turn to another schema between two calls.
+                database.requireTableOfRelay(table);
                 joined.join(relay, jobs);
                 return table.insert(rows, joined.id());
             });

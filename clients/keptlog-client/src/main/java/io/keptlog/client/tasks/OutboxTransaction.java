@@ -54,10 +54,6 @@ public final class OutboxTransaction {
         return wasOpen ? joined : null;
     }
 
-    boolean hasRows() {
-        return joined != null;
-    }
-
     /** Call this before each insert. */
     void join(OutboxRelay relay, Map<String, List<JobAddress>> jobs) {
         if (joined == null) {
