@@ -78,6 +78,8 @@ void describe("a transaction", { concurrency: 4 }, () => {
       const failing = queue.transaction((client) => {
         late = ended.promise.then(async () => {
           await ship.send({ n: 1 }, { transaction: false });
+          const nested = queue.transaction(() => ship.send({ n: 4 }));
+          await assert.rejects(nested, /nested in one/);
           await ship.send({ n: 2 }, isGiven ? { transaction: client } : {});
         });
         return Promise.all([late, Promise.reject(ROLLBACK)]);

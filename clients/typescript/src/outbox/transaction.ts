@@ -55,6 +55,9 @@ export class Transaction {
 
   /** Commits if the function returns, and rolls back if it throws. Inside another transaction, it uses a savepoint. */
   static async run<Result>(pool: Pool, action: (client: Queryable) => Result): Promise<Awaited<Result>> {
+    if (Transaction.rolledBack(pool) !== undefined) {
+      throw new KeptlogError("This transaction is nested in one that has rolled back. Begin it outside that function.");
+    }
     const outer = Transaction.current(pool);
     if (outer !== undefined) return await outer.inTurn(() => outer.#runSavepoint(action));
     const client = (await pool.connect()) as PoolClient;
