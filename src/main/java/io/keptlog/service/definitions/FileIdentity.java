@@ -26,6 +26,7 @@ final class FileIdentity {
     static final int FILES_MAX = 100;
     static final int NOTES_MAX = 10_000;
 
+    private static final int NEWEST_KEPT = 10;
     private static final int SAMPLE_MAX = 100;
     private static final int NAME_MAX_CHARS = 100;
     private static final int OFFERED_ID_CHARS = 8;
@@ -170,6 +171,7 @@ final class FileIdentity {
     /**
      * Returns the files within the limits. Whoever has the most files loses one, and the file with the most notes loses
      * its oldest, so that nobody can push out those of others. Files with a name and those of servers are kept longest.
+     * The newest files always stay, or else a full list of named files would leave no room for one without a name.
      *
      * @param files the one that was changed last is at the end
      */
@@ -179,7 +181,7 @@ final class FileIdentity {
             Multiset<Integer> byUser =
                     HashMultiset.create(kept.stream().map(KnownFile::userId).toList());
             kept.remove(Collections.max(
-                    kept,
+                    kept.subList(0, kept.size() - NEWEST_KEPT),
                     Comparator.comparingInt((KnownFile file) -> byUser.count(file.userId()))
                             .thenComparing(file -> file.traits().name().isEmpty()
                                     && !file.traits().ofServer())

@@ -104,6 +104,20 @@ class FileIdentityTest {
     }
 
     @Test
+    void aNewFileWithoutANameIsRememberedAmongManyNamedOnes() {
+        var files = new ArrayList<KnownFile>();
+        while (files.size() < FileIdentity.FILES_MAX) {
+            files.add(known("named" + files.size(), 1, "shop" + files.size(), 1));
+        }
+        files.add(known("new", 1, "", 1));
+
+        assertThat(FileIdentity.limited(files))
+                .map(KnownFile::id)
+                .startsWith("named1")
+                .endsWith("new");
+    }
+
+    @Test
     void theLargestFileLosesItsOldestNotes() {
         List<KnownFile> kept = FileIdentity.limited(
                 List.of(known("small", 1, "a", 2), known("large", 2, "b", FileIdentity.NOTES_MAX)));
