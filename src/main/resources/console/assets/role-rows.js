@@ -179,7 +179,9 @@ async function coveredGroups(place) {
   });
   const names = groups.map(({name, options}) => withVisibleSpaces(options.queue?.value || name));
   const isOneQueue = groups.length === 1 && groups[0].options.queue?.value;
-  return groups.length === 0 || isOneQueue ? '' : `This role covers every queue and group of the topic: ${names.join(', ')}.`;
+  return groups.length === 0 || isOneQueue
+    ? ''
+    : `This role covers every queue and group of the topic: ${names.join(', ')}.`;
 }
 
 /** The options for a stream and its topics, as far as the current user can grant a role on them. */

@@ -34,7 +34,8 @@ function content(overview) {
   const tone = known.tone === 'good' && (!archive.protects || archive.problems.length > 0) ? 'warn' : known.tone;
   const {messages, bytes, age_millis: ageMillis} = archive.behind;
   const isCurrent = Number(messages) === 0;
-  const whenCurrent = archive.state === 'running' ? 'All messages are archived.' : 'No message waits, but the archive does not work.';
+  const whenCurrent =
+    archive.state === 'running' ? 'All messages are archived.' : 'No message waits, but the archive does not work.';
   return [
     h(
       'div',

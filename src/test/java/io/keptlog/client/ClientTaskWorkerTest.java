@@ -149,7 +149,7 @@ class ClientTaskWorkerTest extends ClientFixture {
         seen.add("running");
         Instant giveUp = Instant.now().plus(PATIENCE);
         while (!job.isCancelled() && Instant.now().isBefore(giveUp)) {
-            Thread.yield();
+            Thread.onSpinWait();
         }
         seen.add("cancelled: " + job.isCancelled());
     }
