@@ -443,6 +443,8 @@ def test_mysql_refuses_a_transaction_that_uses_another_database(no_relay, dialec
     with contextlib.closing(shop.outbox), engine.connect() as connection:
         shop.outbox.create_table()
         monkeypatch.setattr(engine.dialect, "name", dialect)
+        # Under the library's test fixtures, `drain` sends the rows of any schema.
+        monkeypatch.setattr(shop.outbox, "_is_test", lambda: False)
         ship = shop.ship.with_options(transaction=connection)
         use(connection.connection, "acme")
         with pytest.raises(keptlog.KeptlogError, match="in acme, but the relay has its own in shop"):

@@ -8,7 +8,7 @@ import re
 import threading
 import uuid
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Protocol, Unpack, overload
+from typing import Any, ClassVar, Protocol, Unpack, overload
 
 from . import _admin, _batch, _registry
 from ._admin import Counts, JobFilters, JobList, WorkerStatus
@@ -29,8 +29,7 @@ from ._task import Task
 from ._task_options import TaskOptions
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Concurrency, WorkerQueue, Wrapper, work_in_threads
 
-if TYPE_CHECKING:
-    from ._outbox import Outbox
+lazy from ._outbox import Outbox
 
 _DEFAULT_CLIENT = Client()
 

@@ -57,7 +57,9 @@ class FollowingCommandsIT {
             String large = ("x".repeat(1_900_000) + "\n").repeat(10);
             Path lines = Files.writeString(directory.resolve("lines"), large + "newest\n" + "x".repeat(2_100_000));
 
-            assertThat(refusal(server, "produce shop big " + lines)).contains("Line 12 of " + lines + " was refused");
+            assertThat(refusal(server, "produce shop big " + lines)).contains("Line 12 of " + lines + " is too large");
+            Files.writeString(lines, large + "newest\n");
+            assertThat(start(server, "produce shop big " + lines).waitFor()).isZero();
             for (String start : List.of("-n 11", "--from 5m")) {
                 Process tail = start(server, "tail shop big --no-follow " + start);
                 assertThat(tail.inputReader().lines().map(line -> line.substring(0, 6)))

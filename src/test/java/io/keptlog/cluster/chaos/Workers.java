@@ -29,7 +29,7 @@ final class Workers {
     private static final String SPRING_LIBRARIES =
             "(spring-(boot|boot-autoconfigure|boot-health|aop|beans|context|core|expression|messaging|tx)"
                     + "|jackson-(annotations|core|databind)|micrometer-(commons|observation)|commons-logging|jakarta.validation-api|jspecify"
-                    + "|httpcore5|zstd-jni|lz4-java)-\\d.*jar";
+                    + "|slf4j-api|logback-(classic|core)|httpcore5|zstd-jni|lz4-java)-\\d.*jar";
 
     private final ChaosCluster cluster;
     private final Client root;
