@@ -199,7 +199,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.group }}{{ $labels.consumer }} on {{ $labels.stream }}/{{ $labels.topic }} falls further behind, now by {{ $value }} messages"
-          description: "Its oldest message has waited for more than 5 minutes. Check that its workers run, or add some. For a group with a delay, raise this rule's 300 s above it (docs/reference/claims.md, Seeing a group)."
+          description: "Its oldest message has waited for more than 5 minutes. Check that its workers run, or add some. For a group with a delay, raise this rule's 300 s above it (docs/reference/groups.md, Seeing a group)."
       - alert: KeptlogGroupWithoutWorker
         expr: sum by (job, stream, topic, group) (keptlog_group_ready_messages + keptlog_group_due_retries) and on (job, stream, topic, group) keptlog_attention{reason="no_worker"}
         for: 1m
@@ -253,7 +253,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is at a limit, is stopped by damage, or cannot move its dead letters"
-          description: "The hindrance in GET of the group says which, and which group has the most memory. Retry or skip that group's jobs, or give the server a larger heap (docs/reference/claims.md, Limits)."
+          description: "The hindrance in GET of the group says which, and which group has the most memory. Retry or skip that group's jobs, or give the server a larger heap (docs/reference/groups.md, Limits)."
       - alert: KeptlogSubscriptionBroken
         expr: max by (job) (keptlog_attention{reason="subscription_broken"})
         for: 5m

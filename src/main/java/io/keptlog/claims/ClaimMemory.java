@@ -8,6 +8,10 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * The heap budget that all groups of a server share. The sizes are estimates. When memory gets short, the largest
  * groups first stop growing and then evict jobs, so that the small groups keep working. Thread-safe.
+ *
+ * <p>The largest groups are those with at least half as much as the largest one. They stop reading ahead when 50 % of
+ * the budget is in use, and stop reading at 80 %. At 90 %, they forget their newest undelivered jobs, which they read
+ * again later.
  */
 final class ClaimMemory {
     /** The fixed memory cost of a group in one partition, including a thread that waits for work. */

@@ -24,6 +24,9 @@ import java.util.function.LongToIntFunction;
  *
  * <p>A key offers only as many jobs as its {@link KeyLimits} allow. A key at its limit leaves the line, so its backlog
  * costs the other keys no time. For that purpose, a group that is not fair uses this queue too, but without rounds.
+ *
+ * <p>The queue takes 12 bytes of heap for each job, and 184 for each key. If a fair group is ordered and has over 256
+ * keys, it needs up to about 5 MB more in each partition.
  */
 final class FairQueue {
     static final int KEY_BYTES = 184;

@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  * Counts what each key uses of {@code max_in_flight_per_key} and {@code rate_limit_per_key} in one partition. It knows only
  * the keys that have a running job, or a delivery within the rate's span. The running jobs are derived from the {@link Window}, and
  * the deliveries are stored as {@link Change.KeysDelivered}. Times are Unix times, unless they say otherwise. Not thread-safe.
+ *
+ * <p>A key takes about 300 bytes of heap in all while it has a running job. With a rate, it reserves 456 bytes while a
+ * delivery counts, and takes up to 800 more if it is delivered throughout the span.
  */
 final class KeyLimits {
     /** The span of the rate is divided into this many time slices. All deliveries in a slice count until its last one is too old, so a busy key can get up to 5 % less than its rate. */

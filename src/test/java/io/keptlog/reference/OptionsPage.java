@@ -86,7 +86,7 @@ final class OptionsPage {
                 .paragraph(
                         """
                 A `PUT` of the group with `{"options": {…}}` changes them, and `null` returns one to its default. Setting an option needs
-                `manage_topic`. So does resetting or deleting a group that [protects its jobs](claims.md#where-a-group-starts), and storing the offset of a group with options.
+                `manage_topic`. So does resetting or deleting a group that [protects its jobs](groups.md#where-a-group-starts), and storing the offset of a group with options.
                 """)
                 .table("option", "default", "meaning");
         for (GroupOption option : GroupOption.values()) {

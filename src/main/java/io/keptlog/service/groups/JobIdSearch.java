@@ -62,6 +62,10 @@ import org.jspecify.annotations.Nullable;
  * one period in all partitions before it begins the next. It returns a page with a cursor whenever its time is over. If
  * the original was found, the scan looks for its copies, and reads only its dead letter topics unless a copy may have
  * gone elsewhere. Otherwise it reads all topics.
+ *
+ * <p>A copy may have gone elsewhere if a job was handed over, if a job has ended and may have been a dead letter, if a
+ * job's copy is not in a present dead letter topic, or if the scan finds a copy that no unfinished job has. The scan
+ * also reads all topics if no group has the message, or if the message was sent to a dead letter topic.
  */
 public final class JobIdSearch {
     private static final int PAGE_MAX_MILLIS = 2_000;

@@ -9,7 +9,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Deletes the segments of expired results from the result logs that this server owns, unless a batch needs them. Thread-safe. */
+/**
+ * Deletes the segments of expired results from the result logs that this server owns, unless a batch needs them.
+ * Thread-safe.
+ *
+ * <p>A check begins a new segment when the last one has an eighth of its log, and at least 2 MiB, so that a short disk
+ * can free results in small steps. The results of a waiting batch are written again once they are an hour old, and then
+ * once in each {@code result_expiry}.
+ */
 public final class ResultRetention {
     /** The active segment is sealed after this part of the expiry, which is how much longer its first result may stay on the disk. */
     private static final int SEGMENTS_PER_EXPIRY = 4;

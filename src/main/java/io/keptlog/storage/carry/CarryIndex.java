@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Which batch of a carry log has which offsets of its partition. It is derived from the log alone, by each server that needs it, and has one entry for a
  * batch, not for a message. A position is an offset in the carry log. Thread-safe.
+ *
+ * <p>The index takes about 80 bytes of heap for each 256 jobs or 256 KiB.
  */
 public final class CarryIndex {
     /** The heap of one span or one batch, with its place in a list. */
