@@ -1148,6 +1148,11 @@ components:
                 done: {type: integer, format: int32}
                 failed: {type: integer, format: int32, description: "Dead letters, and jobs that have ended without being done."}
                 open: {type: integer, format: int32, description: The jobs for which the last job waits.}
+            waits_for: {type: string, enum: [time, backoff, put_off, batch, earlier_job, key_limit, worker], description: "Why the job waits, apart from a pause or a limit of its whole group. This member and the next four are not in lists."}
+            waits_behind: {type: integer, format: int64, description: "The offset of the earlier job, in the same partition, that must run first."}
+            last_job: {type: integer, format: int64, description: "The offset of the last job of this job's batch, once the group has read that job and until it is finished."}
+            open_in_batch: {type: array, items: {type: integer, format: int64}, description: "The offsets of the first 20 open jobs of a last job's batch. Absent if there are none."}
+            failed_in_batch: {type: array, items: {type: integer, format: int64}, description: "The same for its failed jobs."}
             skip_reason: {type: string, enum: [gave_way, expired], description: "Only for a job that the server itself has skipped: it gave way to a job of the same name, or it expired before it began."}
             gave_way_to: {type: integer, format: int64, description: "The offset of the job, in the same partition, that has stayed in this job's place. It is kept for the last 10,000 such jobs, or for fewer while memory is short."}
             gave_way_to_id: {type: string, description: "The message_id of that job, unless its message is gone and it has no result."}

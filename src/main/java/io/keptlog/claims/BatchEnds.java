@@ -92,6 +92,13 @@ final class BatchEnds {
         return lastJobOf(offset) != null;
     }
 
+    /** Returns the offset of the last job for which {@link #isAwaited} holds, or null if there is none. */
+    @Nullable
+    Long lastOffsetOf(long offset) {
+        Job last = lastJobOf(offset);
+        return last == null ? null : Long.valueOf(last.offset);
+    }
+
     private @Nullable Job lastJobOf(long offset) {
         Job last = window.count(JobCategory.LAST) == 0 ? null : window.next(JobCategory.LAST, offset + 1);
         return last == null || last.batchOffset() > offset ? null : last;
@@ -121,18 +128,49 @@ final class BatchEnds {
      */
     @Nullable
     BatchCounts count(long lastOffset, int total) {
-        Job last = window.get(lastOffset);
-        Batch batch = last != null && last.batch != null ? last.batch : fromHistory(lastOffset, total);
+        Batch batch = batchOf(lastOffset, total);
         long first = lastOffset - total;
         boolean mayLackEnds = batch.count(JobEnd.FINISHED) > 0 || (total > 0 && first < history.skips.exactFrom());
         if (mayLackEnds && window.isFinished(lastOffset)) {
             return null;
         }
-        long open = between(JobCategory.ALIVE, first, lastOffset).count();
-        for (long unread = Math.max(first, window.endOffset()); unread < lastOffset; unread++) {
-            open += window.isFinished(unread) ? 0 : 1;
+        return count(lastOffset, batch, (int) openBetween(first, lastOffset).count());
+    }
+
+    /** Returns the offsets of the first jobs that these counts have as open. */
+    List<Long> firstOpen(BatchCounts counts, int max) {
+        return openBetween(counts.fromOffset(), counts.lastOffset())
+                .limit(Math.min(max, counts.open()))
+                .boxed()
+                .toList();
+    }
+
+    /** Returns the offsets of the first jobs that these counts have as failed. */
+    List<Long> firstFailed(BatchCounts counts, int max) {
+        if (counts.failed() == 0) {
+            return List.of();
         }
-        return count(lastOffset, batch, (int) open);
+        long first = counts.fromOffset();
+        byte[] ends = batchOf(counts.lastOffset(), counts.total()).ends();
+        LongStream ended = LongStream.range(first, counts.lastOffset())
+                .filter(offset -> ends[(int) (offset - first)] != JobEnd.DONE.stored());
+        LongStream dead = between(JobCategory.DEAD, first, counts.lastOffset()).mapToLong(job -> job.offset);
+        return LongStream.concat(ended.limit(max), dead.limit(max))
+                .sorted()
+                .limit(max)
+                .boxed()
+                .toList();
+    }
+
+    private Batch batchOf(long lastOffset, int total) {
+        Job last = window.get(lastOffset);
+        return last != null && last.batch != null ? last.batch : fromHistory(lastOffset, total);
+    }
+
+    private LongStream openBetween(long from, long to) {
+        LongStream unread =
+                LongStream.range(Math.max(from, window.endOffset()), to).filter(offset -> !window.isFinished(offset));
+        return LongStream.concat(between(JobCategory.ALIVE, from, to).mapToLong(job -> job.offset), unread);
     }
 
     private BatchCounts count(long lastOffset, Batch batch, int open) {

@@ -127,10 +127,15 @@ final class HistoryCalls {
 
     private JobStatus status(ClaimMachine machine, ClaimCall.FindJob call) {
         JobStatus status = statusWithoutBatch(machine, call);
+        if (!status.isJob()) {
+            return status;
+        }
         Integer total = call.message() == null ? null : call.message().batchJobs();
-        return total == null || !status.isJob()
-                ? status
-                : status.withBatch(machine.state().batches.count(call.offset(), total));
+        if (total != null) {
+            status = status.withBatch(machine.state().batches.count(call.offset(), total));
+        }
+        // Brokers of 0.9.0 do not know this part of a status.
+        return machine.changes.storesBegunJobs ? status.withWaiting(JobWaits.of(machine.state(), call, status)) : status;
     }
 
     private JobStatus statusWithoutBatch(ClaimMachine machine, ClaimCall.FindJob call) {

@@ -134,9 +134,16 @@ final class Window {
      */
     @Nullable
     Long holderOf(long key) {
+        Job first = firstWithKey(key);
+        return first != null && first.blocksItsKey() ? Long.valueOf(first.offset) : null;
+    }
+
+    /** Returns the first of the jobs behind which the group's order would put a new job with this key, if there is one. */
+    @Nullable
+    Job firstWithKey(long key) {
         long chain = chainOfKey(key);
         long first = chain == Job.NO_KEY ? Job.NONE : firstOf(chain);
-        return first != Job.NONE && require(first).blocksItsKey() ? Long.valueOf(first) : null;
+        return first == Job.NONE ? null : require(first);
     }
 
     /** Returns the Unix time at which the next timer of a job ends, or {@link Long#MAX_VALUE} if no job has a timer. */

@@ -108,6 +108,7 @@ final class States {
                 job,
                 shown);
         job.names.requireReason(shown);
+        Waits.require(job, shown);
         job.group.topic.model.expiries.requireReason(job, shown);
         if (!ENDS.contains(state) && !state.equals(UNKNOWN)) {
             job.listed(shown);

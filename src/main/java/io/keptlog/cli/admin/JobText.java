@@ -7,8 +7,10 @@ import io.keptlog.cli.terminal.Table;
 import io.keptlog.client.internal.JsonText;
 import io.keptlog.domain.claims.JobEnd;
 import io.keptlog.domain.claims.JobState;
+import io.keptlog.domain.claims.JobWait;
 import java.util.List;
 import java.util.StringJoiner;
+import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.StringNode;
 
@@ -65,6 +67,15 @@ final class JobText {
             lines.add("It is the last job of a batch, whose other jobs are: " + batch.path("done") + " done, "
                     + batch.path("failed") + " failed, " + batch.path("open") + " open.");
         }
+        if (job.has("open_in_batch")) {
+            lines.add("The first open ones are: " + others(job, "open_in_batch") + ".");
+        }
+        if (job.has("failed_in_batch")) {
+            lines.add("The first failed ones are: " + others(job, "failed_in_batch") + ".");
+        }
+        if (job.has("last_job")) {
+            lines.add("It is in the batch of the last job " + other(job, job.path("last_job")) + ".");
+        }
         if (job.has("started")) {
             lines.add("It started at " + safe(job.path("started")) + ".");
         }
@@ -82,7 +93,8 @@ final class JobText {
             lines.add("If it had a result, that has expired or was dropped.");
         }
         if (job.has("reason")) {
-            lines.add("The reason of its last failure is: " + safe(job.path("reason")));
+            lines.add((isPutOff(job) ? "It was put off with the reason: " : "The reason of its last failure is: ")
+                    + safe(job.path("reason")));
         }
         if (job.path("delivery_count").asLong(0) > 0) {
             lines.add("Its count of deliveries is " + job.path("delivery_count") + ".");
@@ -92,6 +104,28 @@ final class JobText {
 
     private static String json(JsonNode value) {
         return safe(StringNode.valueOf(JsonText.of(value)));
+    }
+
+    /** Names another job of this job's partition. */
+    private static String other(JsonNode job, JsonNode offset) {
+        return job.path("partition_id") + "/" + offset;
+    }
+
+    private static String others(JsonNode job, String member) {
+        return job.path(member).valueStream().map(offset -> other(job, offset)).collect(Collectors.joining(", "));
+    }
+
+    private static boolean isPutOff(JsonNode job) {
+        return job.path("waits_for").asString("").equals(JobWait.Cause.PUT_OFF.wireName());
+    }
+
+    private static String ready(JsonNode job) {
+        if (job.has("waits_behind")) {
+            return "It waits behind the job " + other(job, job.path("waits_behind")) + ", which must run first.";
+        }
+        return job.path("waits_for").asString("").equals(JobWait.Cause.KEY_LIMIT.wireName())
+                ? "It waits because its key is at its limit."
+                : "It waits for a worker.";
     }
 
     private static String held(JsonNode job) {
@@ -127,7 +161,7 @@ final class JobText {
                     case SCHEDULED -> "It is due at " + safe(job.path("due")) + ".";
                     case HELD -> held(job);
                     case DEAD -> "It is a dead letter, and waits until somebody retries or skips it.";
-                    case READY -> "It waits for a worker.";
+                    case READY -> ready(job);
                 })
                 .orElseGet(() -> switch (JobEnd.parse(name).orElse(JobEnd.FINISHED)) {
                     case DONE -> worker + " acknowledged it" + when;

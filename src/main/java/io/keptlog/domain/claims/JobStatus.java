@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  *     message
  * @param skip null unless the server itself has skipped the job
  * @param label null unless the job's message is gone, and its result says whose it is
+ * @param waiting null if the job neither waits nor is tied to other jobs, and while a cluster has brokers of 0.9.0
  */
 public record JobStatus(
         JobPage.@Nullable Listed open,
@@ -27,31 +28,36 @@ public record JobStatus(
         @Nullable BatchCounts batch,
         @Nullable Boolean awaited,
         @Nullable Skip skip,
-        @Nullable JobLabel label) {
+        @Nullable JobLabel label,
+        @Nullable JobWait waiting) {
     public static final JobStatus NO_JOB = new JobStatus(null, null, false, 0);
 
     public JobStatus(JobPage.@Nullable Listed open, @Nullable JobEnd end, boolean wasMoved, long historyMillis) {
-        this(open, end, wasMoved, historyMillis, null, null, null, null, null);
+        this(open, end, wasMoved, historyMillis, null, null, null, null, null, null);
     }
 
     public JobStatus withResult(@Nullable JobEnd knownEnd, @Nullable JobResult found) {
-        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited, skip, label);
+        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited, skip, label, waiting);
     }
 
     public JobStatus withBatch(@Nullable BatchCounts counts) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited, skip, label);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited, skip, label, waiting);
     }
 
     public JobStatus asAwaited() {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true, skip, label);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true, skip, label, waiting);
     }
 
     public JobStatus withSkip(@Nullable Skip why) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, why, label);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, why, label, waiting);
     }
 
     public JobStatus withLabel(@Nullable JobLabel ofResult) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, ofResult);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, ofResult, waiting);
+    }
+
+    public JobStatus withWaiting(@Nullable JobWait wait) {
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, label, wait);
     }
 
     /** Returns whether the status holds even if the job's message is gone, which alone names the message's group. */

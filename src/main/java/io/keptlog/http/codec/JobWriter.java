@@ -9,6 +9,7 @@ import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobPage.Listed;
 import io.keptlog.domain.claims.JobResult;
+import io.keptlog.domain.claims.JobWait;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.domain.claims.Skip;
 import io.keptlog.domain.claims.Worker;
@@ -257,6 +258,10 @@ public final class JobWriter {
                     ",\"batch\":{\"from_offset\":" + batch.fromOffset() + ",\"total\":" + batch.total() + ",\"done\":"
                             + batch.done() + ",\"failed\":" + batch.failed() + ",\"open\":" + batch.open() + "}");
         }
+        JobWait wait = job.status().waiting();
+        if (wait != null) {
+            describeWait(wait, json, buffer);
+        }
         List<Failure> failures = report.failures();
         if (failures != null) {
             failures(failures, json, buffer);
@@ -305,6 +310,22 @@ public final class JobWriter {
                 buffer.put(running.progress());
             }
             buffer.put(running.cancelled() ? ",\"cancelled\":true" : "");
+        }
+    }
+
+    private static void describeWait(JobWait wait, EventJson json, ReplyBuffer buffer) throws IOException {
+        JobWait.Cause cause = wait.cause();
+        optional("waits_for", cause == null ? null : cause.wireName(), json);
+        buffer.put(wait.behind() == null ? "" : ",\"waits_behind\":" + wait.behind());
+        buffer.put(wait.lastJob() == null ? "" : ",\"last_job\":" + wait.lastJob());
+        offsets("open_in_batch", wait.openInBatch(), buffer);
+        offsets("failed_in_batch", wait.failedInBatch(), buffer);
+    }
+
+    private static void offsets(String member, List<Long> offsets, ReplyBuffer buffer) throws IOException {
+        if (!offsets.isEmpty()) {
+            buffer.put(",\"" + member + "\":");
+            buffer.put(JsonMapper.shared().writeValueAsBytes(offsets));
         }
     }
 

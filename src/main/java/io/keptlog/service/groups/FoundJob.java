@@ -6,6 +6,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.JobPage;
 import io.keptlog.domain.claims.JobStatus;
+import io.keptlog.domain.claims.JobWait;
 import io.keptlog.domain.message.EventAttributes;
 import java.util.Objects;
 import java.util.UUID;
@@ -41,7 +42,8 @@ public record FoundJob(
 
     /** Returns about how much heap a reply holds for this job. Its payload is read only while it is written. */
     public long heapBytes() {
-        return heapBytes(status.open()) + status.resultBytes();
+        JobWait wait = status.waiting();
+        return heapBytes(status.open()) + status.resultBytes() + (wait == null ? 0 : wait.heapBytes());
     }
 
     /** @param open null for a finished job, whose result is not included */
