@@ -82,11 +82,7 @@ class DocumentedBlocksTest {
                     "mvn -q -f examples/spring",
                     "checks/starter.py",
                     "packages a copy, and runs its jar"),
-            new Line("README.md", "bin/keptlog dev", "clients/python/tests/test_guide.py", "on a free port"),
-new Line("README.md", "python3 -m venv", "checks/python.sh", ""),
-new Line("README.md", "pip install ", "checks/python.sh", ""),
-new Line("README.md", "python ", "clients/python/tests/test_guide.py", ""),
-new Line("docs/python.md", "python3 -m venv", "checks/python.sh", ""),
+            new Line("docs/python.md", "python3 -m venv", "checks/python.sh", ""),
             new Line("docs/python.md", "pip install ", "checks/python.sh", ""),
             new Line("docs/python.md", "keptlog dev", "clients/python/tests/test_guide.py", "on a free port"),
             new Line("docs/python.md", "python ", "clients/python/tests/test_guide.py", ""),
@@ -185,15 +181,6 @@ new Line("docs/python.md", "python3 -m venv", "checks/python.sh", ""),
                 assertThat(Path.of(line.runs())).isRegularFile();
             }
         }
-    }
-
-    @Test
-    void theReadmesTaskIsTheOneThatThePythonGuideRuns() throws IOException {
-String guide = Files.readString(Path.of("docs/python.md"));
-        assertThat(blocks(Files.readString(Path.of("README.md"))))
-                .filteredOn(block -> block.language().equals("python"))
-                .singleElement()
-                .satisfies(task -> assertThat(guide).contains(task.text()));
     }
 
     @Test

@@ -27,14 +27,9 @@ class ReadmeTourIT {
     @Test
     void theReadmeWorksAsPrinted() throws Exception {
         Files.copy(Path.of("README.md"), directory.resolve("README.md"));
-        Files.createSymbolicLink(directory.resolve("bin"), Path.of("bin").toAbsolutePath());
-        followReadme(
-                directory,
-                Map.of(
-                        "PATH",
-                        pathWithMavenStub(),
-                        "KEPTLOG_JAR",
-                        ServerProcess.jar().toString()));
+        Path target = Files.createDirectory(directory.resolve("target"));
+        Files.copy(Path.of("target/class-path"), target.resolve("class-path"));
+        followReadme(directory, Map.of("PATH", pathWithMavenStub()));
     }
 
     @Tag("release")
@@ -80,11 +75,13 @@ class ReadmeTourIT {
                 set -eu
                 %s > keptlog.out 2>&1 < /dev/null &
                 until grep -qs Ready: keptlog.out; do kill -0 $! || { cat keptlog.out; exit 1; }; sleep 0.2; done
-                export KEPTLOG_CLIENT_URL=http://127.0.0.1:3000
                 %s
                 """
                         .formatted(terminals[0], terminals[1]);
         int port = FreePorts.next();
+        String program = Files.readString(readme).split("```java\n", 2)[1].split("```", 2)[0];
+        assertThat(program).as("the program names its port").contains("127.0.0.1:3000");
+        Files.writeString(where.resolve("First.java"), program.replace("127.0.0.1:3000", "127.0.0.1:" + port));
         Map<String, String> environment = new HashMap<>(variables);
         environment.put("SERVER_PORT", Integer.toString(port));
         Shell.Outcome outcome = PastedCommands.run(script, where, port, environment);
