@@ -25,21 +25,20 @@ jobs:
     env:
       LANG: C.UTF-8
     steps:
-      - name: Install Java
+      - name: Prepare the container
         run: |
           # Debian 13 has no php-codesniffer, so it comes from Debian 12. For all other packages, apt takes the newer version.
           sed -i '0,/^Suites: .*/s//& bookworm/' /etc/apt/sources.list.d/debian.sources
           apt-get update -qq
           # The older JDK only shows that the jar refuses it with a clear message.
-          apt-get install -y -qq --no-install-recommends bzip2 ca-certificates curl git openjdk-21-jdk-headless openjdk-25-jdk-headless procps unzip zstd
-          echo "JAVA_HOME=/usr/lib/jvm/java-25-openjdk-$(dpkg --print-architecture)" >> "$GITHUB_ENV"
+          apt-get install -y -qq --no-install-recommends bzip2 ca-certificates curl git gnupg openjdk-21-jdk-headless procps unzip zstd
           git config --global --add safe.directory '*'
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # checks/upgrade.sh builds an earlier release.
           fetch-depth: 0
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           # Maven takes the home of the user, and not the runner's HOME. What a check installs of Keptlog must not outlive it.
           path: |
@@ -47,19 +46,11 @@ jobs:
             !/root/.m2/repository/io/keptlog
           key: maven-${{ inputs.name }}-${{ hashFiles('**/pom.xml') }}
           restore-keys: maven-
-      # For the servers that Debian does not have, such as MinIO and Garage.
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
-      - name: Install Python and Node.js
-        run: |
-          micromamba create -y -q -p /opt/tools -c conda-forge python=3.15 pip nodejs=26
-          echo /opt/tools/bin >> "$GITHUB_PATH"
-      - uses: actions/setup-go@v6
+      - uses: ./.github/actions/tools
+      - uses: actions/setup-go@v7
         with:
           go-version-file: checks/judge/go.mod
           cache: false
-      - uses: ./.github/actions/maven
       - name: Run the check
         # The step ends before the job does, so that the logs are kept.
         timeout-minutes: ${{ inputs.minutes }}

@@ -34,12 +34,12 @@ jobs:
     uses: ./.github/workflows/check.yml
     with:
       name: long-${{ matrix.part }}
-      # Several of these scripts start the server with the Java of JAVA_HOME. Debian's Rust is too old for Iggy's client.
+      # Debian's Rust is too old for Iggy's client.
       command: >-
         .ci/install long && checks/sqs.py install &&
         apt-get install -y -qq --no-install-recommends rustup &&
         if [ ${{ matrix.part }} = iggy ]; then rustup set profile minimal && rustup default stable; fi &&
-        JAVA_HOME="${JAVA_HOME/java-21/java-25}" checks/long.sh ${{ matrix.part }}
+        checks/long.sh ${{ matrix.part }}
       minutes: 330
 
   # It needs the runner's own Docker, and its ports.
@@ -50,12 +50,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v6
-        with:
-          distribution: temurin
-          java-version: '25'
-          cache: maven
-      - uses: ./.github/actions/maven
+      - uses: ./.github/actions/tools
       - run: checks/long.sh containers
       - uses: actions/upload-artifact@v7
         if: always()

@@ -37,14 +37,14 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v6
-        with:
-          distribution: temurin
-          java-version: '25'
-      - uses: ./.github/actions/maven
+      - uses: ./.github/actions/tools
       - name: Check that the owner has named the image
         if: github.event_name == 'push'
         run: src/packaging/owner image | grep / || { echo "Fill in owner.image in clients/pom.xml."; exit 1; }
+      - name: Name the repository in the npm package
+        # npm accepts a package from a workflow only if the package names the workflow's repository.
+        working-directory: clients/typescript
+        run: npm pkg set "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" repository.directory=clients/typescript
       - name: Build the files
         run: src/packaging/release
       - name: Check that the tag is the version
@@ -118,3 +118,62 @@ jobs:
           done
           docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
           gh release create "$GITHUB_REF_NAME" files/* --verify-tag --title "Keptlog $version" --notes-file notes.md
+
+  # Each library has its own job, so that you can repeat one that has failed. The variable PUBLISH_TO lists the
+  # registries that have credentials, as CONTRIBUTING.md describes.
+  central:
+    if: contains(vars.PUBLISH_TO, 'central')
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    environment: libraries
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/tools
+      - name: Sign and publish the Java client and the starter
+        env:
+          CENTRAL_USERNAME: ${{ secrets.CENTRAL_USERNAME }}
+          CENTRAL_PASSWORD: ${{ secrets.CENTRAL_PASSWORD }}
+          MAVEN_GPG_KEY: ${{ secrets.MAVEN_GPG_KEY }}
+          MAVEN_GPG_PASSPHRASE: ${{ secrets.MAVEN_GPG_PASSPHRASE }}
+        run: mvn -B -ntp -f clients -Ppublish,central -DskipTests -Dgpg.signer=bc deploy
+
+  pypi:
+    if: contains(vars.PUBLISH_TO, 'pypi')
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: libraries
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: amd64
+          path: packages
+      - run: mkdir dist && mv packages/*.whl dist
+      - uses: pypa/gh-action-pypi-publish@release/v1
+
+  npm:
+    if: contains(vars.PUBLISH_TO, 'npm')
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: libraries
+    permissions:
+      contents: read
+      id-token: write
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/tools
+      - uses: actions/download-artifact@v8
+        with:
+          name: amd64
+          path: packages
+      - run: npm publish "./packages/keptlog-${GITHUB_REF_NAME#v}.tgz"
