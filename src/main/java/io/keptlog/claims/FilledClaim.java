@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import com.google.common.primitives.Longs;
 import io.keptlog.claims.Change.Claim;
 import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.ClaimCall;
@@ -10,9 +9,7 @@ import io.keptlog.domain.claims.Grant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.SortedMap;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  * so a repeated request gets the same reply after a restart or a failover. Use an object once, inside a step.
  */
 final class FilledClaim {
-    private final SortedMap<Long, Integer> deliveries = new TreeMap<>();
     private final Map<Long, DeadLetterCopy> copies = new HashMap<>();
     private final Map<Long, Long> returnedMillis = new HashMap<>();
     private final Map<Long, String> lastReasons = new HashMap<>();
@@ -56,8 +52,8 @@ final class FilledClaim {
         return new Grant(
                 claim.token(),
                 claim.leaseMillis(),
-                Longs.toArray(filled.deliveries.keySet()),
-                filled.deliveries.values().stream().mapToInt(Integer::intValue).toArray(),
+                jobs.stream().mapToLong(job -> job.offset).toArray(),
+                jobs.stream().mapToInt(job -> job.deliveries).toArray(),
                 machine.intake.takeGaps(),
                 new Grant.Past(leaseExpired, filled.copies, filled.returnedMillis, batches.isEmpty() ? null : batches),
                 null,
@@ -71,7 +67,6 @@ final class FilledClaim {
     }
 
     private void add(Job job) {
-        deliveries.put(job.offset, job.deliveries);
         payloadBytes += job.payloadBytes;
         if (job.copy != null) {
             copies.put(job.offset, job.copy);

@@ -14,13 +14,14 @@ import io.keptlog.domain.claims.Reported;
 import io.keptlog.domain.claims.Reported.Effect;
 import io.keptlog.domain.claims.Reported.Refusal;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.SortedMap;
-import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -60,15 +61,30 @@ final class ReportRules {
         return new Reported(refused, effects, notKept == null ? null : notKept.reason(), progressNotKept, null);
     }
 
-    /** Returns the chosen outcomes by token and offset. If a job has several, the first one counts. */
-    private static Map<Long, SortedMap<Long, JobOutcome>> byClaim(List<Entry> entries, Predicate<JobOutcome> chosen) {
-        var claims = new LinkedHashMap<Long, SortedMap<Long, JobOutcome>>();
+    private record OfJob(long offset, JobOutcome outcome) {}
+
+    /**
+     * Returns the chosen outcomes by token, in the order of their offsets. If a job has several, the first one counts.
+     * They are usually in that order already, so sorting a list costs far less than a tree would.
+     */
+    private static Map<Long, List<OfJob>> byClaim(List<Entry> entries, Predicate<JobOutcome> chosen) {
+        var claims = new LinkedHashMap<Long, List<OfJob>>();
         for (Entry entry : entries) {
             if (chosen.test(entry.outcome())) {
-                SortedMap<Long, JobOutcome> jobs = claims.computeIfAbsent(entry.token(), token -> new TreeMap<>());
-                entry.outcome().offsets().forEach(offset -> jobs.putIfAbsent(offset, entry.outcome()));
+                List<OfJob> jobs = claims.computeIfAbsent(entry.token(), token -> new ArrayList<>());
+                entry.outcome().offsets().forEach(offset -> jobs.add(new OfJob(offset, entry.outcome())));
             }
         }
+        claims.replaceAll((token, jobs) -> {
+            jobs.sort(Comparator.comparingLong(OfJob::offset));
+            List<OfJob> firsts = new ArrayList<>(jobs.size());
+            for (OfJob job : jobs) {
+                if (firsts.isEmpty() || firsts.getLast().offset != job.offset) {
+                    firsts.add(job);
+                }
+            }
+            return firsts;
+        });
         return claims;
     }
 
@@ -90,54 +106,57 @@ final class ReportRules {
         }
     }
 
-    private void finish(long token, SortedMap<Long, JobOutcome> outcomes) {
+    private void finish(long token, List<OfJob> outcomes) {
         Claim claim = claimOf(token, outcomes);
         if (claim == null) {
             return;
         }
-        var jobs = new ArrayList<Job>();
-        var accepted = new HashSet<Long>();
+        var jobs = new ArrayList<Job>(outcomes.size());
+        var accepted = new long[outcomes.size()];
+        LongPredicate isAccepted = offset -> Arrays.binarySearch(accepted, 0, jobs.size(), offset) >= 0;
         var results = new ArrayList<JobValue>();
         // The jobs of a key are in the order of their offsets within a claim.
-        outcomes.forEach((offset, outcome) -> {
+        for (OfJob one : outcomes) {
             try {
-                Job job = machine.toAcknowledge(claim, offset, accepted::contains);
-                byte[] result = outcome.result();
+                Job job = machine.toAcknowledge(claim, one.offset, isAccepted);
+                byte[] result = one.outcome.result();
                 if (job != null) {
+                    accepted[jobs.size()] = one.offset;
                     jobs.add(job);
-                    accepted.add(offset);
                     if (result != null) {
-                        results.add(new JobValue(offset, result));
+                        results.add(new JobValue(one.offset, result));
                     }
                 }
             } catch (KeptlogException e) {
-                refuse(token, offset, e.code());
+                refuse(token, one.offset, e.code());
             }
-        });
+        }
         if (!jobs.isEmpty()) {
             machine.finish(claim, jobs, call.worker(), results, notKept == null ? null : notKept.cause());
             effects.add(new Effect(token, jobs.size(), List.of(), 0, List.of()));
         }
     }
 
-    private void release(long token, SortedMap<Long, JobOutcome> outcomes) {
+    private void release(long token, List<OfJob> outcomes) {
         Claim claim = claimOf(token, outcomes);
         if (claim == null) {
             return;
         }
         ClaimState state = machine.state();
         var jobs = new ArrayList<Job>();
-        outcomes.forEach((offset, outcome) -> {
-            Job job = state.window.get(offset);
+        var byOffset = new HashMap<Long, JobOutcome>();
+        for (OfJob one : outcomes) {
+            Job job = state.window.get(one.offset);
             if (job != null && JobTransitions.holds(claim, job)) {
                 jobs.add(job);
-            } else if (!isRepeated(claim, offset, outcome)) {
-                refuse(token, offset, ErrorCode.CLAIM_EXPIRED);
+                byOffset.put(one.offset, one.outcome);
+            } else if (!isRepeated(claim, one.offset, one.outcome)) {
+                refuse(token, one.offset, ErrorCode.CLAIM_EXPIRED);
             }
-        });
+        }
         if (!jobs.isEmpty()) {
             List<Long> offsets = jobs.stream().map(job -> job.offset).toList();
-            machine.release(claim, jobs, job -> asRelease(token, Objects.requireNonNull(outcomes.get(job.offset))));
+            machine.release(claim, jobs, job -> asRelease(token, Objects.requireNonNull(byOffset.get(job.offset))));
             effects.add(new Effect(token, 0, offsets, 0, List.of()));
         }
     }
@@ -169,21 +188,17 @@ final class ReportRules {
      * Returns the claim, after it has refused and removed the outcomes of the jobs that are not part of it. If the
      * caller has no such claim, it refuses all outcomes and returns null.
      */
-    private @Nullable Claim claimOf(long token, SortedMap<Long, JobOutcome> outcomes) {
+    private @Nullable Claim claimOf(long token, List<OfJob> outcomes) {
         Claim claim;
         try {
             claim = machine.find(token, call.userId());
         } catch (KeptlogException e) {
-            outcomes.keySet().forEach(offset -> refuse(token, offset, e.code()));
+            outcomes.forEach(one -> refuse(token, one.offset, e.code()));
             return null;
         }
-        List<Long> foreign = outcomes.keySet().stream()
-                .filter(offset -> !claim.offsets().contains(offset))
-                .toList();
-        for (long offset : foreign) {
-            refuse(token, offset, ErrorCode.INVALID_OFFSET);
-            outcomes.remove(offset);
-        }
+        Predicate<OfJob> isForeign = one -> !claim.offsets().contains(one.offset);
+        outcomes.stream().filter(isForeign).forEach(one -> refuse(token, one.offset, ErrorCode.INVALID_OFFSET));
+        outcomes.removeIf(isForeign);
         return claim;
     }
 

@@ -3,7 +3,6 @@ package io.keptlog.http.groups;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.google.common.primitives.Longs;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall.Release;
@@ -41,6 +40,9 @@ import tools.jackson.core.json.JsonFactory;
 final class WorkBody {
     static final int JOBS_MAX = 10_000;
     static final int UNANSWERED_MAX = 16;
+    /** Every number with so many digits fits into a long. */
+    private static final int OFFSET_DIGITS_MAX = 18;
+
     private static final int RESULT_ERROR_MAX_BYTES = 1 << 10;
 
     /** No result of the allowed size is deeper. Each level costs the parser an object. */
@@ -374,8 +376,9 @@ final class WorkBody {
     }
 
     private long readOffset(String name) {
-        Long offset = parser.currentToken() == JsonToken.VALUE_NUMBER_INT ? Longs.tryParse(parser.getString()) : null;
-        if (offset == null || offset < 0) {
+        boolean fits = parser.currentToken() == JsonToken.VALUE_NUMBER_INT && parser.getStringLength() <= OFFSET_DIGITS_MAX;
+        long offset = fits ? parser.getLongValue() : -1;
+        if (offset < 0) {
             throw invalid(name, "'" + name + "' takes only the offsets of a claim's jobs.");
         }
         return offset;

@@ -28,7 +28,7 @@ abstract class Run {
     /** The slots that the dispatcher has counted for this run. Its lock guards this field. */
     int counted;
 
-    private List<ClaimedJob> ended = new ArrayList<>();
+    private List<ClaimedJob> ended;
     private int withoutOutcome;
     private boolean hasThread;
     private State state = State.HELD;
@@ -88,6 +88,7 @@ abstract class Run {
         this.claim = jobs.getFirst().claim;
         this.jobs = jobs;
         withoutOutcome = jobs.size();
+        ended = new ArrayList<>(withoutOutcome);
     }
 
     static long nanos(Duration time) {

@@ -18,8 +18,10 @@ import org.jspecify.annotations.Nullable;
  * partition, so that a stalled partition delays no other. It does no I/O, and the dispatcher's lock guards it.
  */
 final class Source {
-    /** While one call waits for its sync, a second one can already reach the server. */
+    /** While one claim waits for its reply, a second one can already reach the server. */
     private static final int CALLS_AT_ONCE = 2;
+    /** While one call waits for its sync, others can report the jobs that have ended since, and fill their slots. */
+    private static final int REPORTS_AT_ONCE = 4;
     /** A call that takes this much longer than its wait no longer holds up other calls or slots. */
     private static final long STALL_NANOS = Duration.ofSeconds(2).toNanos();
     /** After a reply without a backlog, a claim waits this long, so that it can go with the outcome of a quick job. */
@@ -155,7 +157,7 @@ final class Source {
             List<ClaimedJob> waiting = all.next();
             int partition = waiting.getFirst().claim.partition;
             int underWay = count(call -> !call.jobs.isEmpty() && call.jobs.getFirst().claim.partition == partition);
-            List<ClaimedJob> taken = underWay < CALLS_AT_ONCE || worker.takesWholeClaims() ? take(waiting) : List.of();
+            List<ClaimedJob> taken = underWay < REPORTS_AT_ONCE || worker.takesWholeClaims() ? take(waiting) : List.of();
             if (waiting.isEmpty()) {
                 all.remove();
             }
