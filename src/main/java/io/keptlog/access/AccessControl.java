@@ -245,7 +245,7 @@ public class AccessControl {
         topic(streamId, topicId, "manage_jobs", TopicPermissions::manageJobs);
     }
 
-    /** Requires the permission to cancel this topic's jobs. Reading does not include it. */
+    /** Requires the permission to cancel this topic's jobs, or to pause its groups for a time. Reading does not include it. */
     public void cancelJobs(int streamId, int topicId) {
         topic(streamId, topicId, "poll_messages or manage_jobs", held -> held.pollMessages() || held.manageJobs());
     }

@@ -254,6 +254,7 @@ final class ClaimMachine {
                         guard.suspendedUntilMillis(),
                         dueMillis + wallToMonotonic,
                         keyRoomMillis + wallToMonotonic,
+                        options.pausedUntilMillis(now.wallMillis()) + wallToMonotonic,
                         intake.delayedUntilMillis() + wallToMonotonic)
                 .filter(at -> at > now.millis())
                 .min(Comparator.naturalOrder())
@@ -263,7 +264,7 @@ final class ClaimMachine {
     // --- claiming ---
 
     boolean mayHandOut(Kind kind) {
-        return !options.paused()
+        return !options.isPausedAt(now.wallMillis())
                 && !mustPause()
                 && !isSuspended()
                 && (kind == Kind.RECEIVE || state.claims.openCount() < OPEN_CLAIMS_MAX);

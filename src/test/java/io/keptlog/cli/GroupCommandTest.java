@@ -210,6 +210,8 @@ class GroupCommandTest {
                 .has("/options/max_deliveries/value", "10")
                 .has("/paused", true);
         assertThat(run("update", "-c lease=5").err()).contains("with its unit");
+        assertThat(done("pause", "--for 1h")).contains(" until 2");
+        assertThat(done("show", "")).contains("paused until 2");
         done("resume", "");
         assertThat(run("reset", "--to first").exitCode()).isEqualTo(2);
         assertThat(run("reset", "--to now --yes").err()).contains("keptlog group skip --before");

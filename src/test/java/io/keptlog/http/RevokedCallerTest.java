@@ -90,7 +90,7 @@ class RevokedCallerTest {
             sqs:DELETE_QUEUE sqs:GET_QUEUE_ATTRIBUTES sqs:GET_QUEUE_URL sqs:LIST_DEAD_LETTER_SOURCE_QUEUES
             sqs:LIST_MESSAGE_MOVE_TASKS sqs:LIST_QUEUES sqs:LIST_QUEUE_TAGS sqs:PURGE_QUEUE sqs:REMOVE_PERMISSION
             sqs:SET_QUEUE_ATTRIBUTES sqs:START_MESSAGE_MOVE_TASK sqs:TAG_QUEUE sqs:UNTAG_QUEUE startMoveTask
-            listOwnStreams resetConsumerGroup resetPassword storeConsumerOffset
+            listOwnStreams pauseConsumerGroup resetConsumerGroup resetPassword storeConsumerOffset
             subscribeQueue takeSnapshot testInbox unsubscribeQueue updateStream updateTopic updateUser
             """;
 

@@ -30,6 +30,11 @@ interface Delivery {
     default void begin(List<Integer> counts, long leasedUntilMillis) {
         Group group = group();
         Rule.OPTIONS_HOLD.require(!group.has("paused", "true"), "%s is paused, but hands out %s", group, jobs());
+        Rule.OPTIONS_HOLD.require(
+                group.topic.model.now() >= group.pausedUntilMillis,
+                "%s is paused for a time, but hands out %s",
+                group,
+                jobs());
         for (int i = 0; i < counts.size(); i++) {
             Job job = jobs().get(i);
             Rule.ONLY_DELIVERIES_COUNT.require(

@@ -31,6 +31,9 @@ final class Group {
 
     private final Map<Message, Job> jobs = new HashMap<>();
 
+    /** The group hands out nothing before this time. */
+    long pausedUntilMillis;
+
     /** Whether retention must keep its jobs. */
     boolean protects;
 

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.model;
 
+import java.time.Duration;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -77,6 +80,28 @@ final class Groups {
         if (group.protects ? !options.isEmpty() : options.values().stream().anyMatch(Objects::nonNull)) {
             set(group, options);
         }
+    }
+
+    /** The pause holds through a shorter one and a restart, until its time is over or somebody resumes the group. */
+    static void pauseForATime(Model model, Dice dice) {
+        Group group = dice.pick(Workers.busyGroups(model).filter(one -> one.protects && !one.has("paused", "true")));
+        long endMillis = model.now() + 2_000;
+        for (String duration : List.of("2s", "1ms")) {
+            model.api
+                    .http("POST", group.path + "/pause", Map.of("duration", duration))
+                    .insist();
+        }
+        group.pausedUntilMillis = endMillis;
+        if (dice.oneIn(3)) {
+            Disturbances.restart(model, dice);
+        }
+        Optional.ofNullable(Workers.poll(group, 1)).ifPresent(model.unanswered::add);
+        if (dice.oneIn(2)) {
+            model.idle(Duration.ofSeconds(2));
+            Optional.ofNullable(Workers.poll(group, 1)).ifPresent(model.unanswered::add);
+        }
+        group.pausedUntilMillis = 0;
+        set(group, Map.of("paused", "false"));
     }
 
     static void nameDeadLetterTopic(Model model, Dice dice) {

@@ -79,6 +79,7 @@ enum Operation {
     CREATE_GROUP(3, 1, Groups::create, "createConsumerGroup"),
     CREATE_GROUP_WITHOUT_OPTIONS(5, 1, Groups::createWithoutOptions),
     UPDATE_GROUP(2, 2, Groups::update, "updateConsumerGroup"),
+    PAUSE_FOR_A_TIME(5, 1, Groups::pauseForATime, "pauseConsumerGroup"),
     CHANGE_START(4, 2, Groups::changeStart),
     MAKE_OR_END_QUEUE(8, 1, Groups::makeOrEndQueue),
     DELETE_GROUP(8, 1, Groups::delete, "deleteConsumerGroup"),

@@ -206,8 +206,21 @@ public final class GroupCommand {
             name = "pause",
             description = "Stops handing out messages to workers. They can finish those that they have.")
     static final class Pause extends Subcommand {
+        @Option(
+                names = "--for",
+                paramLabel = "DURATION",
+                description = "Go on after this time, such as 30s or 2h. At most 1d.")
+        private @Nullable String duration;
+
         @Override
         protected void run(ServerClient client) throws IOException, InterruptedException {
+            if (duration != null) {
+                String end = change(client, "POST", "/pause", Map.of("duration", duration))
+                        .path("paused_until")
+                        .asString();
+                output.printDone("paused", group, "Paused " + title() + " until " + end + ".");
+                return;
+            }
             change(client, "PUT", "", Map.of("options", Map.of("paused", true)));
             output.printDone("paused", group, "Paused " + title() + ".");
         }

@@ -101,6 +101,9 @@ final class GroupText {
 
     static String state(JsonNode one) {
         var words = new StringJoiner("; ").setEmptyValue("ok");
+        if (one.hasNonNull("paused_until")) {
+            words.add("paused until " + safe(one.path("paused_until")));
+        }
         if (one.path("at_limit").asBoolean(false)) {
             words.add("at its limit");
         }

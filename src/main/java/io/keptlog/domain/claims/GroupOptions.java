@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param maxInFlightPerKey 0 for no limit
  * @param rateLimitPerKey null for none
  * @param setBy an {@link OptionSetter} for the keys of some options; see {@link #setterOf}
+ * @param timedPause the last pause for a time, which may be over. It is independent of {@code paused}
  */
 public record GroupOptions(
         Order order,
@@ -51,7 +52,8 @@ public record GroupOptions(
         long resultExpiryMillis,
         int maxInFlightPerKey,
         @Nullable RateLimit rateLimitPerKey,
-        Map<String, String> setBy) {
+        Map<String, String> setBy,
+        @Nullable TimedPause timedPause) {
     public static final long FIRST = 0;
     public static final long LEASE_MIN_MILLIS = 1_000;
     public static final long LEASE_MAX_MILLIS = 3_600_000;
@@ -99,7 +101,8 @@ public record GroupOptions(
             Duration.ofDays(1).toMillis(),
             0,
             null,
-            Map.of());
+            Map.of(),
+            null);
     /** A queue makes no dead letters unless it is told to, and has no back-off. */
     public static final GroupOptions QUEUE_DEFAULT = DEFAULT.withUnlimitedDeliveries()
             .with("order", Order.NONE)
@@ -156,6 +159,20 @@ public record GroupOptions(
         var changed = new TreeMap<>(setBy);
         changed.put(key, setter);
         return with("setBy", changed);
+    }
+
+    /** Returns the Unix time at which the present pause for a time ends, or 0 if there is none. */
+    public long pausedUntilMillis(long nowMillis) {
+        return timedPause != null && timedPause.lastsAt(nowMillis) ? timedPause.endMillis() : 0;
+    }
+
+    /** Whether the group hands out nothing, because of either kind of pause. */
+    public boolean isPausedAt(long nowMillis) {
+        return paused || pausedUntilMillis(nowMillis) != 0;
+    }
+
+    public GroupOptions withTimedPause(@Nullable TimedPause pause) {
+        return with("timedPause", pause);
     }
 
     public GroupOptions pausedBecause(String reason) {

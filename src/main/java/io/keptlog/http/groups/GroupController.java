@@ -233,6 +233,28 @@ public class GroupController {
     }
 
     @Operation(
+            summary = "Pause a group for a time",
+            description =
+                    "Needs poll_messages or manage_jobs, so a worker may call it. It never shortens another pause. Setting the option paused to false ends it.",
+            requestBody =
+                    @io.swagger.v3.oas.annotations.parameters.RequestBody(
+                            required = true,
+                            content =
+                                    @Content(
+                                            mediaType = "application/json",
+                                            schema = @Schema(implementation = PauseGroup.class))))
+    @PostMapping(GROUP + "/pause")
+    @ChecksExtras
+    PausedReply pauseConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group)
+            throws IOException {
+        GroupName name = name(http, group, AccessControl::cancelJobs);
+        PauseGroup request = StrictBody.read(http, mapper, PauseGroup.class, List.of("duration"), List::of);
+        Extras.refuseAll(http, NO_PARAMETERS);
+        return new PausedReply(groups.pauseFor(name, Objects.requireNonNullElse(request.duration(), ""))
+                .toString());
+    }
+
+    @Operation(
             summary = "Repeat the jobs of a group from the first message or from a time on",
             description =
                     "Needs read_topic or poll_messages; if the group protects its jobs, manage_topic. Ends its open claims. Older jobs stay as they are, and so do skipped and cancelled ones."
@@ -310,6 +332,17 @@ public class GroupController {
                     Map<String, @Nullable OptionText> options,
             @Schema(description = "Keys of options that return to their default.", example = "[]") @Nullable
                     Set<String> reset) {}
+
+    public record PauseGroup(
+            @Schema(
+                            description = "A duration with its unit, at most 1d.",
+                            example = "30s",
+                            requiredMode = Schema.RequiredMode.REQUIRED)
+                    @Nullable
+                    String duration) {}
+
+    public record PausedReply(
+            @Schema(description = "When the pause ends.", format = "date-time") String pausedUntil) {}
 
     public record ResetGroup(
             @Schema(

@@ -113,6 +113,12 @@ final class GroupReplies {
                     @Nullable
                     String pauseReason,
             @Schema(
+                            description = "When the group's pause for a time ends; null if it has none now.",
+                            types = {"string", "null"},
+                            format = "date-time")
+                    @Nullable
+                    String pausedUntil,
+            @Schema(
                             description =
                                     "Whether a client may store its offset. False for a queue, and for a group that has claimed.")
                     boolean takesOffsets,
@@ -131,6 +137,7 @@ final class GroupReplies {
                     OptionReply.of(view.options()),
                     options.paused(),
                     options.pauseReason(),
+                    Objects.toString(attention.pausedUntil(view.entry()), null),
                     view.entry().takesOffsets(),
                     FindingReply.ofAll(attention.of(one)),
                     LagReply.of(one.lag()),

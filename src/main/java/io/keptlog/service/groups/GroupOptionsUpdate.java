@@ -108,6 +108,9 @@ final class GroupOptionsUpdate {
         options = options.withDeadLetterTopic(deadLetterTopic(state, topic, options));
         options = GroupOption.MAX_DELIVERIES.set(options, maxDeliveries(before, options));
         options = GroupOption.FAIR.set(options, fair(before, options));
+        if (!options.paused() && (sets(GroupOption.PAUSED) || reset.contains(GroupOption.PAUSED))) {
+            options = options.withTimedPause(null);
+        }
         GroupEntry changed = group.with(options.paused() ? options : options.with("pauseReason", null));
         if (queue == null) {
             return changed;

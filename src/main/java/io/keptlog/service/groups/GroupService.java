@@ -16,7 +16,11 @@ import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
+import io.keptlog.domain.claims.TimedPause;
 import io.keptlog.service.FormatGate;
+import io.keptlog.storage.Format;
+import java.time.Instant;
+import java.util.concurrent.atomic.AtomicLong;
 import io.keptlog.service.Micros;
 import io.keptlog.service.OpenLogs;
 import io.keptlog.service.catalog.TopicOption.OptionValue;
@@ -329,6 +333,25 @@ public final class GroupService {
                             after,
                             new StartPoint(start, after.options().startMicros()));
         });
+    }
+
+    /**
+     * Pauses the group for this long, unless it is already paused for a time that ends later.
+     *
+     * @return when the pause ends
+     * @throws KeptlogException INVALID_FORMAT, UPGRADE_IN_PROGRESS
+     */
+    public Instant pauseFor(GroupName name, String duration) {
+        long millis =
+                GroupOption.millis(duration, "duration", 1, TimedPause.LENGTH_MAX_MILLIS, ErrorCode.INVALID_FORMAT);
+        new FormatGate(catalog).require(Format.BEGUN_JOBS, "Pauses for a time");
+        var endMillis = new AtomicLong();
+        change(name, (state, topic, group) -> {
+            long now = clock.millis();
+            endMillis.set(Math.max(now + millis, group.options().pausedUntilMillis(now)));
+            return group.with(group.options().withTimedPause(new TimedPause(now, endMillis.get())));
+        });
+        return Instant.ofEpochMilli(endMillis.get());
     }
 
     /** Stores the entry that a change computes with {@link #withOptions}. It must not move the group's start. */

@@ -9,6 +9,7 @@ import io.keptlog.domain.Lag;
 import io.keptlog.domain.LongComputation;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.TopicEntry;
+import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
@@ -19,6 +20,7 @@ import io.keptlog.service.groups.PartitionLags.View;
 import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.IdentityHashMap;
@@ -54,6 +56,12 @@ public final class LagService {
     }
 
     public record GroupLag(GroupView group, Lag lag) {}
+
+    /** Returns when the group's pause for a time ends, or null if it has none now. */
+    public @Nullable Instant pausedUntil(GroupEntry group) {
+        long endMillis = group.options().pausedUntilMillis(lags.nowMillis());
+        return endMillis == 0 ? null : Instant.ofEpochMilli(endMillis);
+    }
 
     public List<GroupLag> of(List<GroupView> groups) {
         return inSlicesIfLong(groups, () -> lagsOf(groups));

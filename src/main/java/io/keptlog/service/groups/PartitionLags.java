@@ -100,6 +100,10 @@ public final class PartitionLags {
         this.clock = clock;
     }
 
+    long nowMillis() {
+        return clock.get().wallMillis();
+    }
+
     /**
      * Where a consumer or a group stands in one partition.
      *
@@ -295,7 +299,7 @@ public final class PartitionLags {
 
         private boolean waitsForLimit(GroupEntry group, Progress claims) {
             if (!group.options().hasLimits()
-                    || group.options().paused()
+                    || group.options().isPausedAt(nowMillis())
                     || claims.lag() <= (long) claims.claimed() + claims.blocked()) {
                 return false;
             }

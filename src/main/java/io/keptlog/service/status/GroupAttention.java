@@ -24,6 +24,7 @@ import io.keptlog.service.workers.WorkerCounts;
 import io.keptlog.storage.Catalog;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -108,6 +109,11 @@ public final class GroupAttention {
 
         int workersOf(TopicEntry topic, GroupEntry group) {
             return counts.get().of(topic, group);
+        }
+
+        /** Returns when the group's pause for a time ends, or null. That pause is no finding, because it ends by itself. */
+        public @Nullable Instant pausedUntil(GroupEntry group) {
+            return lags.pausedUntil(group);
         }
 
         /** A finding that explains the others comes first. */
