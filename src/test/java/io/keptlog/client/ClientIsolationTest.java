@@ -83,6 +83,28 @@ class ClientIsolationTest extends ClientFixture {
         until(() -> seen.contains("orphan/2"));
     }
 
+    @Test
+    void aJobThatWaitsForASuspectIsNotCalledOneItself() {
+        group = WorkGroup.create(root, Client.topic(stream, TOPIC), "'max_deliveries': 3");
+        store("orphan");
+        group.claim("max_messages=1&lease=1s").expect(200);
+        client.newWorker(stream, TOPIC, group.name())
+                .concurrency(3)
+                .maxMessages(1)
+                .start(event -> {
+                    seen.add(event.text() + "/" + event.deliveryCount());
+                    if (!event.text().equals("orphan")) {
+                        throw new RetryException("not yet", Duration.ofMillis(1));
+                    }
+                    longJob.await();
+                });
+        until(() -> seen.contains("orphan/2"));
+
+        store("harmless");
+        until(() -> root.get(group.path() + "/jobs?state=retrying").text().contains("a job in this one may crash it"));
+        assertThat(seen).doesNotContain("harmless/3");
+    }
+
     /** Each job ends only when the next has begun, or has not for a while, so the worker is never idle by chance. */
     @Test
     void aWorkerThatIsAlwaysBusyMakesRoomForIt() {

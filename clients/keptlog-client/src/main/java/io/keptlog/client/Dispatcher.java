@@ -355,9 +355,12 @@ final class Dispatcher {
 
     /** @param delay for how long to leave a run that must be alone to an idle worker, or null to give it back at once */
     private void giveBack(Run run, @Nullable Duration delay, long nowNanos) {
+        String cause = run.claim.leaseExpired
+                ? "waits for an idle worker after an expired lease"
+                : "waits for another worker, because a job in this one may crash it";
         for (ClaimedJob job : run.jobs) {
             // The task's hook still needs the reason of the last try.
-            String reason = job.tries.isSpent() ? "" : "waits for an idle worker after an expired lease";
+            String reason = job.tries.isSpent() ? "" : cause;
             run.end(job, delay == null ? job.givenBack() : Outcome.putOff(reason, delay));
         }
         collect(run, nowNanos);
