@@ -104,7 +104,8 @@ export class MessageReader {
       // Don't count offsets in a gap as messages.
       this.total -= end - start - BigInt(lane.ready.length);
       if (this.#backwards) {
-        lane.to = start;
+        lane.to = lane.ready.length > 0 ? start : await this.#endBefore(lane, start, signal);
+        this.total -= start - lane.to;
       } else {
         lane.from = end;
         lane.ready.reverse();
@@ -112,23 +113,58 @@ export class MessageReader {
     }
   }
 
+  /**
+   * Returns the offset after a lane's newest message before `gapEnd`, or the lane's start if it has none. A gap can have
+   * billions of offsets, so this bisects it. It tries the lane's start first, because retention deletes from there.
+   */
+  async #endBefore(lane, gapEnd, signal) {
+    let [low, high] = [lane.from, gapEnd];
+    for (let probe = low; low < high; probe = (low + high) / 2n) {
+      const next = await this.#firstFrom(lane.id, probe, signal);
+      if (next === null || next >= high) {
+        high = probe;
+      } else {
+        low = next + 1n;
+      }
+    }
+    return high;
+  }
+
+  /** Returns the offset of the first message at or after this one, or null. A damaged message counts, so that reading it reports the damage. */
+  async #firstFrom(partition, offset, signal) {
+    try {
+      const [first] = await this.#poll(partition, offset, 1, signal);
+      return first === undefined ? null : BigInt(first.header.offset);
+    } catch (error) {
+      if (error.code !== 'partition_damaged') {
+        throw error;
+      }
+      return offset;
+    }
+  }
+
+  async #poll(partition, offset, count, signal) {
+    const query = new URLSearchParams({partition_id: partition, kind: 'offset', value: offset, count, with_event: true});
+    if (this.#persisted) {
+      query.set('visibility', 'persisted');
+    }
+    const {gap, messages} = await get(`${this.#at}/messages?${query}`, {signal});
+    if (gap) {
+      this.#addGap({...gap, partition, from_offset: BigInt(gap.from_offset), to_offset: BigInt(gap.to_offset)});
+    }
+    return messages;
+  }
+
   /** One reply may have fewer messages than asked for, because its size is limited or damage follows. */
   async #read(partition, start, end, signal) {
     const all = [];
     let at = start;
     while (at < end) {
-      const query = new URLSearchParams({partition_id: partition, kind: 'offset', value: at, count: end - at, with_event: true});
-      if (this.#persisted) {
-        query.set('visibility', 'persisted');
-      }
-      const polled = await get(`${this.#at}/messages?${query}`, {signal});
-      if (polled.gap) {
-        this.#addGap({...polled.gap, partition, from_offset: BigInt(polled.gap.from_offset), to_offset: BigInt(polled.gap.to_offset)});
-      }
-      if (polled.messages.length === 0) {
+      const messages = await this.#poll(partition, at, end - at, signal);
+      if (messages.length === 0) {
         break;
       }
-      for (const message of polled.messages) {
+      for (const message of messages) {
         const offset = BigInt(message.header.offset);
         at = offset + 1n;
         if (offset < end) {
@@ -155,9 +191,9 @@ export class MessageReader {
   }
 }
 
-/** The offsets that a partition has, without `to`. */
+/** The offsets that a partition has, without `to`. One that retention has emptied still names its newest offset. */
 export function offsets({current_offset: newest, messages_count: count}) {
-  const to = BigInt(count) === 0n ? 0n : BigInt(newest) + 1n;
+  const to = BigInt(count) === 0n && BigInt(newest) === 0n ? 0n : BigInt(newest) + 1n;
   return {from: to - BigInt(count), to};
 }
 

@@ -370,7 +370,7 @@ function liveSwitch(frame, wish, {live, reader, ranges, matches, show, notes, le
       await live.restart();
       return;
     }
-    const fresh = partitions.map((p) => ({id: p.id, from: seen(p.id), to: offsets(p).to})).filter((r) => r.to > r.from);
+    const fresh = partitions.map((p) => ({id: p.id, from: max(seen(p.id), offsets(p).from), to: offsets(p).to})).filter((r) => r.to > r.from);
     if (fresh.length > 0) {
       const latest = new MessageReader(frame.at, fresh, {backwards: true, persisted: wish.persisted});
       const messages = await latest.next(PAGE, matches, signal);

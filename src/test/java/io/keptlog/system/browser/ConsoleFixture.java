@@ -51,7 +51,11 @@ abstract class ConsoleFixture {
         PartitionFiles.damage(segment, file -> file.setLength(cut));
         var issuer = new TestIssuer();
         String setting = "--keptlog.issuers." + ISSUER;
-        server = ServerProcess.start(data, setting + ".url=" + issuer.url(), setting + ".audience=keptlog");
+        server = ServerProcess.start(
+                data,
+                setting + ".url=" + issuer.url(),
+                setting + ".audience=keptlog",
+                "--keptlog.retention-interval=1s");
         client = server.client();
         browser = Browser.open(server.port());
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {

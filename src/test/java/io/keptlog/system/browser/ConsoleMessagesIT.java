@@ -3,8 +3,10 @@ package io.keptlog.system.browser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import java.math.BigInteger;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -267,5 +269,62 @@ class ConsoleMessagesIT extends ConsoleFixture {
         client.delete(topic).expect(204);
         browser.awaitText("main [role=alert]", "not_found");
         browser.awaitTrue("return document.querySelector('[role=switch]').ariaChecked === 'false'");
+    }
+
+    @Test
+    void offsetsThatRetentionHasDeletedCostNoRequests() {
+        String topic = topicWith("quiet", 0);
+        logIn();
+        sendLines(topic, 20_000);
+        browser.page(topic);
+        browser.awaitText("main [role=status]", "50 of 20,000 messages");
+        emptyByRetention(topic);
+
+        countPolls();
+        // The page has read a hundred messages, so only the second press asks the server.
+        browser.button("Load more");
+        browser.awaitText("main [role=status]", "100 of 20,000 messages");
+        browser.button("Load more");
+        browser.awaitText("main", "no longer exist");
+        browser.awaitText("main [role=status]", "100 of 100 messages");
+        assertThat(polls()).as("the polls for older messages").isLessThan(5);
+
+        browser.page(topic + "?partition=0");
+        browser.awaitText("main [role=status]", "No messages.");
+        countPolls();
+        browser.click("[role=switch]");
+        client.produce(topic, 0, "after four days");
+        browser.awaitText("table", "after four days");
+        assertThat(polls()).as("the polls of Live").isEqualTo(1);
+        assertThat(browser.find("main [role=status]").getText()).isEqualTo("1 of 1 message");
+        browser.screenshotsAtBothWidths("live-after-retention");
+    }
+
+    private static void sendLines(String topic, int count) {
+        client.send(
+                        "POST",
+                        topic + "/events?partition_id=0&split=lines",
+                        "x\n".repeat(count),
+                        "Content-Type",
+                        "text/plain")
+                .expect(201);
+    }
+
+    private static void emptyByRetention(String topic) {
+        client.put(topic, "{'message_expiry': 1}").expect(204);
+        Await.until(
+                "retention has emptied the topic",
+                Duration.ofMinutes(1),
+                () -> client.get(topic).number("/messages_count") == 0);
+        client.put(topic, "{'message_expiry': '1 day'}").expect(204);
+    }
+
+    private static void countPolls() {
+        browser.run("performance.clearResourceTimings()");
+    }
+
+    private static long polls() {
+        return (Long) browser.run(
+                "return performance.getEntriesByType('resource').filter((one) => one.name.includes('/messages?')).length");
     }
 }
