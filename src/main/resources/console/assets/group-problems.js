@@ -3,11 +3,15 @@
 import * as format from './format.js';
 import {toneOf} from './attention.js';
 import {h} from './dom.js';
+import {nounOf, pauseEnd} from './groups.js';
 import {problemBox} from './ui.js';
 
 /** @param {object} group as the API returns it */
 function problems(group) {
   return [
+    group.paused_until &&
+      !group.paused &&
+      `The ${nounOf(group)} is paused until ${pauseEnd(group)}, and then goes on by itself.`,
     ...group.attention.map(({text, advice = ''}) => `${text[0].toUpperCase()}${text.slice(1)}. ${advice}`),
     group.pause_reason,
     ...group.partitions.map((p) => p.retention_hold),

@@ -9,11 +9,20 @@ import {may} from './permissions.js';
 import {pill, table} from './ui.js';
 import {spaced} from './words.js';
 
+export const isPaused = (group) => group.paused || Boolean(group.paused_until);
+
+/** Completes a sentence that ends with "until". A pause without an end outlasts one for a time. */
+export const pauseEnd = (group) =>
+  group.paused ? `the ${nounOf(group)} is resumed` : format.isoTime(group.paused_until.replace(/\.\d+/, ''));
+
 /** The first thing that needs attention, or else what the group is doing. The messages of a dead letter queue wait for no worker. */
 export function state(group, getsDeadLetters = false) {
   const [first] = group.attention;
   if (first) {
     return pill(first.reason.replaceAll('_', ' '), toneOf(first));
+  }
+  if (group.paused_until) {
+    return pill('paused for a time');
   }
   if (getsDeadLetters) {
     return pill(`dead letter ${nounOf(group) === 'queue' ? 'queue' : 'topic'}`);

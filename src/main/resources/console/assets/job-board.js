@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A group's jobs. The board connects its tabs, its search, its pages and its list.
 import {h, update} from './dom.js';
-import {nounOf} from './groups.js';
+import {isPaused, pauseEnd} from './groups.js';
 import {searchForm, searchSummary} from './job-board-search.js';
 import {verbsFor} from './job-decisions.js';
 import {filteredAddress, filterOf, readsMessages} from './job-filter.js';
@@ -33,7 +33,7 @@ const READY_LETTERS =
  */
 function hintOf({filter, hasLetters}, group) {
   const isReady = filter.state === 'ready';
-  const paused = isReady && group.paused && `These jobs wait until the ${nounOf(group)} is resumed.`;
+  const paused = isReady && isPaused(group) && `These jobs wait until ${pauseEnd(group)}.`;
   return [
     (isReady && hasLetters() && READY_LETTERS) || paused || STATES[filter.state].text,
     readsMessages(filter)

@@ -11,8 +11,8 @@ import {jobFailures} from './job-failures.js';
 import {jobMessage} from './job-message.js';
 import {idOf, jobAddress, numberOf} from './job-names.js';
 import {progressOf} from './job-output.js';
-import {awaitsBatch} from './job-meaning.js';
 import {hasOutlivedLease, leaseAdvice, reasonCell, reasonOf} from './job-reasons.js';
+import {awaitsBatch} from './job-wait.js';
 import {pill, table} from './ui.js';
 
 /** As "in 5 min" or "5 min ago". */

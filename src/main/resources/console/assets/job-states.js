@@ -15,8 +15,8 @@ export const OPEN_STATES = {
     count: 'retrying',
     tone: 'warn',
     hasReason: true,
-    text: 'These jobs have failed, and come again by themselves.',
-    one: 'The job has failed, and comes again by itself.',
+    text: 'These jobs have failed or were put off, and come again by themselves.',
+    one: 'The job has failed or was put off, and comes again by itself.',
   },
   scheduled: {
     title: 'Scheduled',

@@ -8,13 +8,14 @@ import {h, refill, update} from './dom.js';
 import {envelopeOf} from './envelope.js';
 import {jobActions} from './job-actions.js';
 import {olderFailuresNote} from './job-failures.js';
-import {isWaiting, meaningOf, relativesOf} from './job-meaning.js';
+import {meaningOf} from './job-meaning.js';
 import {jobMessage} from './job-message.js';
 import {boardAddress, jobAddress, searchAddress, titleOf} from './job-names.js';
 import {progressOf, resultOf} from './job-output.js';
 import {groupPathOf, readJob} from './job-reading.js';
 import {leaseAdvice} from './job-reasons.js';
 import {hasEnded, STATES} from './job-states.js';
+import {isWaiting, relativesOf} from './job-wait.js';
 import {may} from './permissions.js';
 import {errorBox, pill} from './ui.js';
 import {spaced} from './words.js';
@@ -34,7 +35,8 @@ function when(iso, sent) {
 
 const step = (tone, title, time, ...more) =>
   h('li', {class: tone}, h('p', {}, h('strong', {}, title), ' ', time), more);
-const reasonOf = (text) => text && h('p', {class: 'reason-text verbatim'}, text);
+const reasonOf = (text, isHarmless = false) =>
+  text && h('p', {class: `${isHarmless ? 'hint' : 'reason-text'} verbatim`}, text);
 
 /** Only `source_queue` comes from the server. Any sender can write the headers and the payload. */
 function arrival(job) {
@@ -84,7 +86,7 @@ function failure({time, reason, detail}, job) {
 }
 
 function present(job, group, at) {
-  const {title, tone, sentences} = meaningOf(job, group);
+  const {title, tone, sentences} = meaningOf(job, group, at);
   const worker = [job.user, job.user_agent, job.address].filter(Boolean).join(', ');
   const times = [
     job.ended && job.started && `It ran for ${lengthOf(Math.max(0, secondsBetween(job.started, job.ended)))}.`,
@@ -94,10 +96,14 @@ function present(job, group, at) {
     hasEnded(job.state) ? tone : `${tone} open`,
     title,
     when(job.ended ?? job.started, job.time),
-    h('p', {}, [...sentences, ...times].filter(Boolean).join(' ')),
+    h(
+      'p',
+      {},
+      [...sentences, ...times].filter(Boolean).map((sentence, i) => [i > 0 && ' ', sentence]),
+    ),
     relativesOf(job, at),
     progressOf(job),
-    job.reason !== job.failures?.[0]?.reason && reasonOf(job.reason),
+    job.reason !== job.failures?.[0]?.reason && reasonOf(job.reason, isWaiting(job) && job.delivery_count === 0),
     job.queue && job.lease_expired && leaseAdvice(job),
     worker && h('p', {class: 'hint'}, `${job.state === 'running' ? 'Worker' : 'Last worker'}: ${worker}`),
   );
@@ -161,7 +167,7 @@ export function jobWay(found, {isOwnPage = false, firstGroup = null, others = []
         {class: 'actions'},
         tryMark(found, others),
         job.cancelled && job.state !== 'done' && pill('cancelled', 'warn'),
-        pill(spaced(job.state), STATES[job.state]?.tone),
+        job.waits_for === 'put_off' ? pill('put off') : pill(spaced(job.state), STATES[job.state]?.tone),
       ),
     );
     // Only the last step is replaced while the earlier ones are the same, so that progress does not close an open stack trace.

@@ -7,7 +7,7 @@ import {fill, h, update} from '../dom.js';
 import {optionsCard} from '../group-options.js';
 import {groupProblems} from '../group-problems.js';
 import {resetGroup} from '../group-reset.js';
-import {balance, FIGURES, hasJobs, lag, nameOf, nounOf, state} from '../groups.js';
+import {balance, FIGURES, hasJobs, isPaused, lag, nameOf, nounOf, state} from '../groups.js';
 import {ICONS} from '../icons.js';
 import {jobBoard} from '../job-board.js';
 import {skipBefore} from '../job-decisions.js';
@@ -56,7 +56,8 @@ export async function groupPage({params, query, signal}) {
     update(
       actions,
       frame.allows('send_messages') && !hasLetters() && button('Send a job', () => sendJob(at), {picture: ICONS.send}),
-      managesJobs && pauseButton(group, at, refresh),
+      managesJobs && isPaused(group) && pauseButton(group, false, at, refresh),
+      managesJobs && !group.paused && pauseButton(group, true, at, refresh),
       managesJobs &&
         !hasLetters() &&
         button('Skip backlog', () => skipBacklog(group, at, refresh), {kind: 'danger-quiet'}),
@@ -170,12 +171,13 @@ function whereItIs({stream, topic, at}, group) {
   return [' In the stream ', stream.hidden ? stream.name : link(`/streams/${stream.id}`, stream.name)];
 }
 
-function pauseButton(group, at, again) {
-  const [paused, noun] = [group.paused, nounOf(group)];
-  return button(paused ? 'Resume' : 'Pause', async () => {
+/** Resuming also ends a pause for a time. */
+function pauseButton(group, paused, at, again) {
+  const noun = nounOf(group);
+  return button(paused ? 'Pause' : 'Resume', async () => {
     await attempt(
-      () => put(at, {options: {paused: !paused}}),
-      paused ? `The ${noun} was resumed.` : `The ${noun} was paused. Running jobs can still be finished.`,
+      () => put(at, {options: {paused}}),
+      paused ? `The ${noun} was paused. Running jobs can still be finished.` : `The ${noun} was resumed.`,
     );
     await again();
   });

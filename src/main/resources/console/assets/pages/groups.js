@@ -5,7 +5,10 @@ import {cutNote} from '../cut-note.js';
 import {h} from '../dom.js';
 import {groupColumns, nameOf, PLACE, placeOf} from '../groups.js';
 import {ICONS} from '../icons.js';
-import {button, empty, heading, listByName} from '../ui.js';
+import {emptyList, scopeNote} from '../scope.js';
+import {button, heading, listByName} from '../ui.js';
+
+const SCOPE = {noun: 'queues', needs: ['read_topics', 'manage_jobs']};
 
 export async function groupsPage({signal, again}) {
   const {groups, more} = await get('/consumer-groups', {signal});
@@ -18,11 +21,12 @@ export async function groupsPage({signal, again}) {
     }),
     cutNote({noun: 'queue', shown: groups.length, more}, 'Each topic lists its own on the tab Consumers.'),
     groups.length === 0
-      ? empty(
-          'No queues yet',
+      ? emptyList(
+          SCOPE,
           'Create one on a stream’s page, with keptlog queue create or keptlog group create, or through the API.',
         )
       : listByName('Queues', groupColumns(PLACE), groups, (g) => `${nameOf(g)} ${placeOf(g)}`, {compact: true}),
+    groups.length > 0 && scopeNote(SCOPE),
     groups.some((group) => group.gets_dead_letters) &&
       h(
         'p',

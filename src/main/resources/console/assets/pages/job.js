@@ -14,11 +14,9 @@ import {heading} from '../ui.js';
 export async function jobPage({params, query, signal}) {
   const at = path`/streams/${params.stream}/topics/${params.topic}/consumer-groups/${params.group}`;
   const wanted = {partition_id: params.partition, offset: params.offset, message_id: query.get('id')};
-  const [{stream, topic}, group, job] = await Promise.all([
-    readTopic(params, signal),
-    get(at, {signal}),
-    readJob(at, wanted, signal),
-  ]);
+  const [{stream, topic}, group] = await Promise.all([readTopic(params, signal), get(at, {signal})]);
+  // The job is read second, because a group reads ahead to count its jobs, and only then knows this job's last job.
+  const job = await readJob(at, wanted, signal);
   const found = {
     ...job,
     stream,

@@ -241,6 +241,43 @@ class ConsoleBoardIT extends ConsoleFixture {
     }
 
     @Test
+    void aWaitingJobsPageNamesTheCauseAndLeadsThere() {
+        WorkGroup group = newGroup(UNORDERED + ", 'max_in_flight_per_key': 1").fill("ada", "bob", "big", "big", "eve");
+        group.say(group.claim(""), "release", "{'outcome': 'return', 'delay': '1h', 'reason': 'snoozed'}")
+                .expect(200);
+        group.say(group.claim(""), "release", "{'delay': '1h', 'reason': 'timeout', 'detail': 'a trace'}")
+                .expect(200);
+        group.claim("").expect(200);
+        logIn();
+
+        openJob(group, 0);
+        assertThat(way()).contains("Put off", "snoozed").doesNotContainIgnoringCase("failed");
+        look("put-off");
+        openJob(group, 1);
+        assertThat(way()).contains("The job has failed");
+        openJob(group, 4);
+        assertThat(way()).contains("The job waits for a worker.").doesNotContain("limit");
+        openJob(group, 3);
+        assertThat(way()).contains("its key is at its limit");
+        look("key-limit");
+        browser.click(".way a", "Show the key’s running jobs");
+        browser.find(".job-table .opener", "0:2");
+    }
+
+    @Test
+    void aUserWhoMayNotSeeQueuesIsNotToldThatThereAreNone() {
+        WorkGroup group = newGroup(UNORDERED);
+        String stream = group.topic().split("/")[2];
+        String user = client.newUser(
+                "{'global': {}, 'streams': {'%s': {'poll_messages': true, 'send_messages': true}}}"
+                        .formatted(client.get("/streams/" + stream).at("/id")));
+        browser.logIn(user, "a word");
+        browser.click("nav[aria-label=Main] a", "Queues");
+        browser.awaitText(".empty", "No queues that you may see");
+        look("hidden-queues");
+    }
+
+    @Test
     void aLastJobsPageLeadsToItsBatchAndFollowsItAfterItsOwnEnd() {
         WorkGroup group = newGroup("'lease': '1h'").fillBatch("a", "a", "b", "last");
         logIn();
@@ -251,6 +288,15 @@ class ConsoleBoardIT extends ConsoleFixture {
         browser.awaitText(".way", "Jobs of its batch are held by the dead job 0:0.");
         browser.awaitText(".way", "They go from job 0:0 to job 0:2.");
         look("batch");
+        assertThat(browser.all(".batch-jobs"))
+                .extracting(WebElement::getText)
+                .containsExactly("Open: job 0:1, job 0:2", "Failed: job 0:0");
+        browser.click(".batch-jobs a", "job 0:1");
+        browser.awaitText(".way", "The job waits behind job 0:0");
+        browser.awaitText(".way", "It is in the batch of the last job 0:3.");
+        look("in-batch");
+        browser.click(".way a", "job 0:3");
+        browser.find("h1", "Job for last");
 
         group.post("/jobs/0/3/cancel", "").expect(200);
         openJob(group, 3);

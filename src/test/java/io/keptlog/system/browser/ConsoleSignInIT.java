@@ -42,6 +42,8 @@ class ConsoleSignInIT extends ConsoleFixture {
             browser.button("Sign in with company");
             browser.find(".who", "admins");
             browser.awaitTrue("return location.search === ''");
+            browser.page("/groups");
+            browser.awaitText(".empty", "No queues that you may see");
             createViewers();
             own.client().get("/users/viewers").has("/identities/0/claims/sub", "ann");
 
