@@ -22,6 +22,7 @@ import ssl
 import subprocess
 import time
 from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
 
 from proxy import Reply, Request, page
 from rig import LANGUAGES
@@ -165,6 +166,42 @@ def after_a_shutdown_only_the_hook_runs_again(stage: Stage) -> None:
     for job, reason in zip(jobs, ("shut down", "no such user"), strict=True):
         job.becomes("dead", reason)
     assert sorted(stage.said()[before:]) == ["hook rejects", "hook slow"], stage.said()[before:]
+
+
+@scenario()
+def a_send_has_its_own_tries_backoff_and_time_limit(stage: Stage) -> None:
+    stage.queue(max_deliveries="4")
+    once = stage.send("once", "throw", "out of paper", limits={"max_deliveries": 1, "from_a_later_release": True})
+    twice = stage.send("twice", "throw", "out of paper", limits={"max_deliveries": 2})
+    greedy = stage.send("greedy", "throw", "out of paper", limits={"max_deliveries": 50})
+    waits = stage.send("waits", "throw", "out of paper", limits={"backoff_ms": 3_600_000})
+    unreadable = stage.send("unreadable", limits={"max_deliveries": "two"})
+    # This job needs three seconds, and its task allows only one.
+    patient = stage.send("patient", "work", 3, limits={"time_limit_ms": 3_600_000})
+    stage.start(time_limit=1, HOOK="returns")
+    # The queue's last delivery is for on_dead.
+    for job, tries in ((once, 1), (twice, 2), (greedy, 3)):
+        job.becomes("dead", "out of paper", delivery_count=tries)
+        lines = [line for line in stage.said() if line.split()[1] == job.name]
+        assert lines == [*(f"began {job.name} {n + 1}" for n in range(tries)), f"hook {job.name}"], lines
+    stage.logs("asks for 50 tries")
+    patient.becomes("done", delivery_count=1)
+    due = datetime.fromisoformat(waits.becomes("retrying", delivery_count=1)["due"])
+    assert due - datetime.now(UTC) > timedelta(minutes=30), f"The job comes again at {due}."
+    status = wait("the unreadable job to go back", lambda: "due" in (now := unreadable.status()) and now)
+    assert "keptlog-limits" in status["reason"] and "began unreadable 1" not in stage.said(), status
+
+
+@scenario()
+def a_shutdown_and_the_time_limit_end_the_only_try_of_a_send(stage: Stage) -> None:
+    stage.queue(lease="1h", max_deliveries="5")
+    hasty = stage.send("hasty", "work", 3_600, limits={"max_deliveries": 1, "time_limit_ms": 500})
+    slow = stage.send("slow", "work", 3_600, limits={"max_deliveries": 1})
+    stage.start(shutdown_timeout=1)
+    hasty.becomes("dead", "time limit", delivery_count=1)
+    stage.says("runs slow 1")
+    stage.stop()
+    slow.becomes("dead", "shut down", delivery_count=1)
 
 
 @scenario()

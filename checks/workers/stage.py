@@ -84,9 +84,11 @@ class Stage(contextlib.ExitStack):
     def queue(self, name: str = "rules", **options: str) -> None:
         self.server.call("POST", f"/streams/{self.stream}/queues", {"name": name, "options": {"max_deliveries": "2", "backoff": "100ms"} | options})
 
-    def send(self, name: str, action: str = "return", value: Any = 1, query: str = "task=act", **more: Any) -> Job:
+    def send(self, name: str, action: str = "return", value: Any = 1, query: str = "task=act", limits: Any = None, **more: Any) -> Job:
+        """`limits` is the JSON of the send's own limits."""
+        headers = {} if limits is None else {"Keptlog-Header-keptlog-limits": json.dumps(limits)}
         topic = f"/streams/{self.stream}/topics/rules"
-        stored = self.server.call("POST", f"{topic}/events?{query}", {"name": name, "action": action, "value": value} | more)["confirmations"][0]
+        stored = self.server.call("POST", f"{topic}/events?{query}", {"name": name, "action": action, "value": value} | more, headers)["confirmations"][0]
         return Job(self.server, name, stored["message_id"], f"{topic}/consumer-groups/rules/jobs/{stored['partition_id']}/{stored['base_offset']}")
 
     def send_batch(self, *jobs: tuple[str, str]) -> list[Job]:

@@ -66,6 +66,30 @@ def test_a_task_runs_and_has_its_result(tasks, drain, signalled):
         tasks.fail.get_result(result.id)
 
 
+def test_a_hook_at_the_send_adds_headers(tasks, api):
+    result = tasks.add.enqueue(1)
+    assert api.call("GET", "topics/default/events")["events"][0]["headers"]["tenant"] == f"acme {result.id}"
+
+
+def test_inline_enqueue_runs_the_task_and_keeps_the_callers_connection(tasks):
+    with keptlog.inline():
+        result = tasks.add.enqueue(1, b=2)
+        assert (result.status, result.return_value, tasks.add.get_result(result.id).return_value) == (
+            "SUCCESSFUL",
+            3,
+            3,
+        )
+        described = asyncio.run(tasks.describe.aenqueue())
+        assert described.return_value == [1, described.id]
+        assert tasks.add.using(run_after=datetime.now(UTC) + timedelta(1)).enqueue(1).status == "READY"
+        with pytest.raises(KeyError, match="customer"):
+            tasks.fail.enqueue()
+        with transaction.atomic():
+            sent = [tasks.query.enqueue().return_value, tasks.async_query.send().result()]
+            assert (sent, connection.connection is None) == ([False, False], False)
+    connection.close()
+
+
 def test_an_async_task_gets_its_context_in_its_own_queue(tasks, drain):
     result = asyncio.run(tasks.describe.aenqueue())
     drain()

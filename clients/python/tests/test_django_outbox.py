@@ -42,7 +42,7 @@ def test_calls_join_the_transaction(database):
 
 
 def test_the_projects_own_tests_can_drain(database):
-    assert "Ran 10 tests" in run("manage.py", "test", "store.tests").stderr
+    assert "Ran 12 tests" in run("manage.py", "test", "store.tests").stderr
 
 
 @pytest.mark.parametrize("command", [["manage.py", "keptlog_worker"], ["-c", "import django; django.setup(); input()"]])

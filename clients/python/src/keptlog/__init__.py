@@ -3,6 +3,7 @@
 
 from ._admin import Counts, WorkerStatus
 from ._batch import Batch, PreparedJob, SentJobs
+from ._before_send import OutgoingJob
 from ._client import Client
 from ._durations import Duration
 from ._errors import (
@@ -21,7 +22,7 @@ from ._job import Job
 from ._named import NamedJob
 from ._options import QueueOptions, SendOptions
 from ._outbox import OutboxStatus
-from ._queue import Queue, work
+from ._queue import Queue, inline, work
 from ._running import RunningJob, current_job
 from ._schedules import ScheduleStatus
 from ._status import BatchProgress, Failure, JobStatus
@@ -43,6 +44,7 @@ __all__ = [
     "KeptlogError",
     "NamedJob",
     "OutboxStatus",
+    "OutgoingJob",
     "PreparedJob",
     "Queue",
     "QueueOptions",
@@ -60,6 +62,7 @@ __all__ = [
     "TaskOptions",
     "WorkerStatus",
     "current_job",
+    "inline",
     "work",
 ]
 

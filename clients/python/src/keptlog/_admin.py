@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any, TypedDict
 from urllib.parse import quote, urlencode
 
+from ._durations import Duration, delay_seconds, to_wire
 from ._job import place_of
 from ._options import check_names
 from ._remote import RemoteQueue
@@ -126,6 +127,14 @@ def workers(remote: RemoteQueue) -> Steps[list[WorkerStatus]]:
 
 def set_paused(remote: RemoteQueue, paused: bool) -> Steps[None]:
     yield from remote.of_group("PUT", "", {"options": {"paused": paused}})
+
+
+def pause(remote: RemoteQueue, duration: Duration | None) -> Steps[None]:
+    if duration is None:
+        yield from set_paused(remote, True)
+    # A provider's Retry-After may be 0, or a time that has just passed.
+    elif length := delay_seconds(duration):
+        yield from remote.of_group("POST", "/pause", {"duration": to_wire(max(length, 0.001))})
 
 
 def change(remote: RemoteQueue, action: str, state: State, filters: JobFilters) -> Steps[int]:

@@ -3,36 +3,50 @@
 
 import contextlib
 import copy
-from collections.abc import Callable, Iterable
-from typing import Any
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, cast
 
-from . import _tracing
+from . import _json, _tracing
+from ._before_send import Hooked, run_hooks
 from ._durations import Duration, seconds
 from ._errors import BatchFailed, JobFailed, KeptlogError
 from ._job import Decode, Job, result_of, statuses_of, wait_for, wait_for_jobs
 from ._lookups import Place
 from ._options import SendOptions, event_members
 from ._remote import RemoteQueue
-from ._sends import NO_ID, Receipt, event_of
+from ._sends import NO_ID, Event, Receipt, event_of
 from ._signature import Payload
 from ._status import JobStatus, is_outcome_forgotten, status_of
 from ._steps import Steps, run, run_async
 from ._wire import EventBatch
 
+if TYPE_CHECKING:
+    from ._inline import InlineQueue
+    from ._queue import Queue
+    from ._task import Task
+
 
 class PreparedJob[R]:
     """A job that is checked and encoded, but not sent. `prepare` returns it, and `Queue.send_many` takes it."""
 
-    __slots__ = ("_decode", "_event", "_remote", "_transaction")
+    __slots__ = ("_event", "_payload", "_queue", "_remote", "_task", "_transaction")
 
     def __init__(
-        self, remote: Callable[[], RemoteQueue], decode: Decode[R], task: str, payload: Payload, options: SendOptions
+        self,
+        remote: Callable[[], RemoteQueue],
+        queue: Queue,
+        task: Task[..., R, Any] | str,
+        payload: Payload,
+        options: SendOptions,
     ) -> None:
+        """`remote` is where the job goes, and `queue` is its task's own queue, which has the hooks."""
         self._remote = remote
-        self._decode = decode
+        self._queue = queue
+        self._task = task
+        self._payload = payload
         self._transaction = options.get("transaction")
         key = _checked_key(options.get("idempotency_key"))
-        self._event = event_of(event_members(task, options), payload, key)
+        self._event = event_of(event_members(task if isinstance(task, str) else task.name, options), payload, key)
 
     def __repr__(self) -> str:
         return f"<PreparedJob of the task {self._event.members['task']}>"
@@ -48,12 +62,19 @@ class PreparedJob[R]:
             return job
 
     def _store(self, remote: RemoteQueue) -> Steps[Job[R]]:
-        if written := (yield from _written(remote, self._transaction, [self], None, is_batch=False)):
-            return written[0]
-        return self._stored((yield from remote.sends.one(self._event)))
+        events = _events_of([self], None, is_batch=False)
+        if taken := (yield from _taken_here(remote, self._transaction, [self], events, None, is_batch=False)):
+            return taken[0]
+        return self._stored((yield from remote.sends.one(events[0])))
 
     def _stored(self, receipt: Receipt) -> Job[R]:
-        return Job(receipt.id, self._remote, self._decode, receipt)
+        return Job(receipt.id, self._remote, self._queue._decode_result, receipt)
+
+    def _read_arguments(self) -> Mapping[str, Any]:
+        members: dict[str, Any] = _json.parse(self._payload.data)
+        if isinstance(self._task, str):
+            return members
+        return self._task._signature().decode_arguments(members, self._payload.headers).values
 
 
 class SentJobs[R, L]:
@@ -157,15 +178,16 @@ def send_many[R](
     prepared = [*jobs] if last is None else [*jobs, last]
     _check(remote, prepared, takes_own_keys=last is None and key is None)
     transaction = _transaction_of(prepared, transaction)
-    events = [job._event for job in prepared]
-    stored: list[Any] = [None] * len(events)
+    stored: list[Any] = [None] * len(prepared)
 
     def confirm(index: int, receipt: Receipt) -> None:
         stored[index] = prepared[index]._stored(receipt)
 
-    with _tracing.send_many_span(remote.name, len(events)):
-        if prepared and (written := (yield from _written(remote, transaction, prepared, key, last is not None))):
-            return SentJobs(queue, written, None) if last is None else SentJobs(queue, written[:-1], written[-1])
+    with _tracing.send_many_span(remote.name, len(prepared)):
+        events = _events_of(prepared, key, is_batch := last is not None)
+        if prepared and (taken := (yield from _taken_here(remote, transaction, prepared, events, key, is_batch))):
+            queue = taken[0]._remote
+            return SentJobs(queue, taken[:-1], taken[-1]) if is_batch else SentJobs(queue, taken, None)
         if last is not None:
             for index, receipt in enumerate((yield from remote.sends.batch(events, key))):
                 confirm(index, receipt)
@@ -177,17 +199,36 @@ def send_many[R](
     return SentJobs(queue, stored, None)
 
 
-def _written(
-    remote: RemoteQueue, transaction: object, jobs: list[PreparedJob[Any]], key: str | None, is_batch: bool
+def _events_of(jobs: list[PreparedJob[Any]], key: str | None, is_batch: bool) -> list[Event]:
+    if not any(job._queue._send_hooks for job in jobs):
+        return [job._event for job in jobs]
+    hooked = [Hooked(job._event, job._queue._send_hooks, job._read_arguments) for job in jobs]
+    return run_hooks(hooked, key is not None, is_batch)
+
+
+def _taken_here(
+    remote: RemoteQueue,
+    transaction: object,
+    jobs: list[PreparedJob[Any]],
+    events: list[Event],
+    key: str | None,
+    is_batch: bool,
 ) -> Steps[list[Job[Any]] | None]:
-    """Writes the jobs into the outbox, or returns None if they must go straight to the server."""
-    if (outbox := remote.outbox_for(transaction)) is None:
+    """Runs the jobs inline or writes them into the outbox. Returns None if they must go straight to the server."""
+    outbox = remote.outbox_for(transaction)
+    if remote.is_inline:
+        tasks = [job._queue._find_task(job._task) if isinstance(job._task, str) else job._task for job in jobs]
+        receipts = yield from cast("InlineQueue", remote).run(events, tasks, is_batch)
+        # The handles keep this queue, so that they still work after the block of `inline`.
+        pairs = zip(jobs, receipts, strict=True)
+        return [Job(receipt.id, lambda: remote, job._queue._decode_result, receipt) for job, receipt in pairs]
+    if outbox is None:
         return None
 
     def new_job(index: int, id: str, is_final: bool) -> Job[Any]:
-        return Job(id, jobs[index]._remote, jobs[index]._decode, is_final=is_final)
+        return Job(id, jobs[index]._remote, jobs[index]._queue._decode_result, is_final=is_final)
 
-    return (yield from outbox._send(remote, transaction, [job._event for job in jobs], key, is_batch, new_job))
+    return (yield from outbox._send(remote, transaction, events, key, is_batch, new_job))
 
 
 def _transaction_of(jobs: list[PreparedJob[Any]], given: object) -> object:

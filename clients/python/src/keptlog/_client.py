@@ -11,8 +11,9 @@ from ._credentials import Credentials, Password, Token, TokenFile
 from ._durations import Duration, seconds
 from ._http import Endpoint
 from ._latest import Latest
-from ._transport import Transport
+from ._transport import NoServer, Transport
 
+INLINE = "inline"
 _READ_SECONDS = 5
 
 
@@ -25,7 +26,7 @@ class Client:
     """
 
     url: str | Sequence[str] | None = None
-    """The server, or several nodes of a cluster, as a list or with commas."""
+    """The server, or several nodes of a cluster, as a list or with commas. With "inline", a send runs its job."""
     _: KW_ONLY
     token: str | Callable[[], str] | None = field(default=None, repr=False)
     token_file: str | os.PathLike[str] | None = None
@@ -54,6 +55,8 @@ class Client:
 
     def _connect(self) -> Transport:
         url = self.url or variable("URL") or "http://127.0.0.1:3000"
+        if url == INLINE:
+            return NoServer()
         endpoints = [
             Endpoint(one.strip(), self._load_tls)
             for one in (url.strip(", ").split(",") if isinstance(url, str) else url)

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Literal, TypedDict
 
+from . import _send_limits
 from ._durations import Duration, delay_seconds, seconds, to_wire
 
 _NAME_MAX_BYTES = 255
@@ -45,6 +46,12 @@ class SendOptions(TypedDict, total=False):
     """A name. The job gives way to a job of the same task, key and name that waits for its first try."""
     replace: str | None
     """A name. Earlier jobs of the same task, key and name get no further try. A delay debounces."""
+    max_deliveries: int | None
+    """Replaces the task's number of tries for this job. It cannot exceed the queue's limit."""
+    backoff: Duration | None
+    """Replaces the task's pause before the first retry for this job."""
+    time_limit: Duration | None
+    """Replaces the task's time limit for each try of this job."""
     transaction: Any
     """With an outbox, a session or a connection of SQLAlchemy to join. False sends at once, also in Django."""
 
@@ -74,8 +81,8 @@ def event_members(task: str, options: SendOptions) -> dict[str, Any]:
             members[mode] = job_name(name)
     if "unique" in members and "replace" in members:
         raise ValueError("Give a job either unique or replace, but not both.")
-    if headers := options.get("headers"):
-        members["headers"] = _checked_headers(headers)
+    if headers := checked_headers(options.get("headers") or {}) | _send_limits.to_headers(options):
+        members["headers"] = headers
     return members
 
 
@@ -88,7 +95,7 @@ def job_name(name: str) -> str:
     return str(name)
 
 
-def _checked_headers(headers: Mapping[str, str]) -> dict[str, str]:
+def checked_headers(headers: Mapping[str, str]) -> dict[str, str]:
     for name, value in headers.items():
         if not isinstance(name, str) or not isinstance(value, str):
             raise TypeError(f"The names and values of headers must be texts, unlike those of the header {name!r}.")

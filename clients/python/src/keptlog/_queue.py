@@ -13,7 +13,8 @@ from typing import Any, ClassVar, Protocol, Unpack, overload
 from . import _admin, _batch, _registry
 from ._admin import Counts, JobFilters, JobList, WorkerStatus
 from ._batch import PreparedJob, SentJobs
-from ._client import Client, variable
+from ._before_send import SendHook, check_hook
+from ._client import INLINE, Client, variable
 from ._durations import Duration
 from ._job import Job
 from ._latest import Latest
@@ -27,8 +28,9 @@ from ._status import JobStatus, State
 from ._steps import run, run_async
 from ._task import Task
 from ._task_options import TaskOptions
+from ._transport import NoServer
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Concurrency, WorkerQueue, Wrapper, work_in_threads
-
+lazy from ._inline import InlineQueue
 lazy from ._outbox import Outbox
 
 _DEFAULT_CLIENT = Client()
@@ -74,7 +76,10 @@ class Queue:
         self._options = {option: option_text(option, value) for option, value in options.items()}
         self._tasks: dict[str, Task[..., Any, Any]] = {}
         self._hooks: list[Callable[[RunningJob], contextlib.AbstractContextManager[None]]] = []
+        self._send_hooks: list[SendHook] = []
         self._wrap: Wrapper | None = None
+        self._with_tasks: Callable[[], Queue] | None = None
+        """Returns a twin that has the tasks, if a framework keeps them apart from its senders."""
         self._schedules: dict[str, Schedule] = {}
         self._workers: list[object] = []
         """Has an entry for each worker of this process that runs the queue's jobs."""
@@ -119,6 +124,15 @@ class Queue:
         self._hooks.append(contextlib.contextmanager(hook))
         return hook
 
+    def before_send[Hook: SendHook](self, hook: Hook) -> Hook:
+        """Declares a function that gets each job of this queue's tasks before it is stored, and can change its headers.
+
+        If it raises, so does the send, which then stores nothing.
+        """
+        check_hook(hook)
+        self._send_hooks.append(hook)
+        return hook
+
     def prepare(
         self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]
     ) -> PreparedJob[Any]:
@@ -127,7 +141,7 @@ class Queue:
         if not isinstance(arguments, Mapping | None):
             raise TypeError(f"The arguments of {task} must be a mapping, but are a {type(arguments).__name__}.")
         encoded = encode_plain_arguments(task, arguments or {})
-        return PreparedJob(self._remote, self._decode_result, task, encoded, options)
+        return PreparedJob(self._remote, self, task, encoded, options)
 
     def send(self, task: str, arguments: Mapping[str, Any] | None = None, **options: Unpack[SendOptions]) -> Job[Any]:
         """Stores a job for a task whose code this program need not have."""
@@ -240,12 +254,15 @@ class Queue:
     async def schedules_async(self) -> list[ScheduleStatus]:
         return await run_async(list_schedules(self._remote()))
 
-    def pause(self) -> None:
-        """Stops all workers from getting jobs of this queue. Running jobs finish, and sends are still stored."""
-        run(_admin.set_paused(self._remote(), True))
+    def pause(self, duration: Duration | None = None) -> None:
+        """Stops all workers from getting jobs of this queue. Running jobs finish, and sends are still stored.
 
-    async def pause_async(self) -> None:
-        await run_async(_admin.set_paused(self._remote(), True))
+        A pause with a `duration` of up to a day ends by itself, and never shortens or lifts another pause.
+        """
+        run(_admin.pause(self._remote(), duration))
+
+    async def pause_async(self, duration: Duration | None = None) -> None:
+        await run_async(_admin.pause(self._remote(), duration))
 
     def resume(self) -> None:
         """Ends a pause, also one that the queue has begun itself after many dead letters."""
@@ -274,9 +291,24 @@ class Queue:
         concurrency: Concurrency = CONCURRENCY,
         stop: threading.Event | None = None,
         shutdown_timeout: Duration = SHUTDOWN_TIMEOUT,
+        log_jobs: bool = False,
+        health_port: int | None = None,
     ) -> None:
         """Runs this queue's jobs, as `keptlog.work` does for several queues."""
-        work([self], concurrency=concurrency, stop=stop, shutdown_timeout=shutdown_timeout)
+        work(
+            [self],
+            concurrency=concurrency,
+            stop=stop,
+            shutdown_timeout=shutdown_timeout,
+            log_jobs=log_jobs,
+            health_port=health_port,
+        )
+
+    def _find_task(self, name: str) -> Task[..., Any, Any] | None:
+        """Returns the task that a worker of this queue would run, also if another Queue of this name declares it."""
+        if self._with_tasks is not None:
+            return self._with_tasks()._tasks.get(name)
+        return self._tasks.get(name) or _registry.find_task(self, name)
 
     def _decode_result(self, task: str | None, result: Any) -> Any:
         return self._tasks[task]._signature().decode_result(result) if task in self._tasks else result
@@ -299,7 +331,21 @@ class Queue:
 
     def _connect(self) -> RemoteQueue:
         client, stream = Queue._redirect or (self._client, self._stream_name())
-        return RemoteQueue(client._transport(), stream, self.name, self._options, self._outbox)
+        kind = InlineQueue if isinstance(transport := client._transport(), NoServer) else RemoteQueue
+        return kind(transport, stream, self.name, self._options, self._outbox)
+
+
+@contextlib.contextmanager
+def inline() -> Iterator[None]:
+    """Makes each send in this process run its job at once, in all threads and without a server.
+
+    The send runs the handler once, with its hooks and through JSON, and raises what the handler raises.
+    """
+    earlier, Queue._redirect = Queue._redirect, (Client(INLINE), f"inline-{uuid.uuid4().hex}")
+    try:
+        yield
+    finally:
+        Queue._redirect = earlier
 
 
 def work(
@@ -308,6 +354,8 @@ def work(
     concurrency: Concurrency = CONCURRENCY,
     stop: threading.Event | None = None,
     shutdown_timeout: Duration = SHUTDOWN_TIMEOUT,
+    log_jobs: bool = False,
+    health_port: int | None = None,
 ) -> None:
     """Runs jobs in threads of this process, and takes each from the first queue that has one.
 
@@ -316,9 +364,12 @@ def work(
     It returns after `stop` is set. Without `stop`, a worker in the main thread returns after SIGTERM or Ctrl-C. Running
     jobs get `shutdown_timeout` to finish, and the rest go back to their queue without counting, unless
     they are in their last try.
+
+    With `log_jobs`, it logs the end of each try at the level INFO. With `health_port`, it answers /health.
     """
     with worker_started(queues):
-        work_in_threads([queue._for_worker() for queue in queues], concurrency, stop, shutdown_timeout)
+        declared = [queue._for_worker() for queue in queues]
+        work_in_threads(declared, concurrency, stop, shutdown_timeout, log_jobs, health_port)
 
 
 @contextlib.contextmanager

@@ -47,6 +47,13 @@ def other_tasks(queue: Queue) -> tuple[dict[str, Any], dict[str, str]]:
     return tasks, ambiguities
 
 
+def find_task(queue: Queue, name: str) -> Any:
+    """Returns the task from the newest other object for this queue, else from the stream's other queues, else None."""
+    with _lock:
+        twins = [one for one in _queues if one.name == queue.name and one._stream_name() == queue._stream_name()]
+    return next((one._tasks[name] for one in reversed(twins) if name in one._tasks), _search(queue)[0].get(name))
+
+
 def _search(queue: Queue) -> tuple[dict[str, Any], dict[str, str]]:
     with _lock:
         others = [one for one in _queues if one.name != queue.name and one._stream_name() == queue._stream_name()]

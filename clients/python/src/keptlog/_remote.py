@@ -35,6 +35,7 @@ class RemoteQueue:
 
     default_outbox: ClassVar[Outbox | None] = None
     """Django's outbox, which serves all queues that have none of their own."""
+    is_inline = False
 
     def __init__(
         self, transport: Transport, stream: str, name: str, options: Mapping[str, str], outbox: Outbox | None = None
@@ -61,7 +62,7 @@ class RemoteQueue:
 
     def outbox_for(self, transaction: object) -> Outbox | None:
         """Returns the outbox for a call with this value of the option `transaction`, or None if it uses none."""
-        if transaction is not None and transaction is not False and self.outbox is None:
+        if transaction is not None and transaction is not False and not (self._outbox or RemoteQueue.default_outbox):
             raise ValueError(f"The queue {self.name} has no outbox, so a call cannot join a transaction.")
         return None if transaction is False else self.outbox
 

@@ -16,7 +16,7 @@ from ._signature import Payload
 from ._steps import Steps
 
 NAME_TAKEN = "schedule_name_taken"
-_OPTIONS = ("key", "headers", "expires")
+_OPTIONS = ("key", "headers", "expires", "max_deliveries", "backoff", "time_limit")
 
 
 class Schedule(NamedTuple):

@@ -25,9 +25,9 @@ _REQUESTS_MAX = 2
 _CALLS_MAX = 64
 # After this time, the rules of a proxy that has refused a shared request may have changed.
 _REFUSED_SECONDS = 60
-_EVENTS_MAX = 5_000
+EVENTS_MAX = 5_000
 # A proxy often allows 1 MiB.
-_EVENTS_MAX_BYTES = 1_000_000
+EVENTS_MAX_BYTES = 1_000_000
 _OWN_KEYS_AT_ONCE = 1_000
 # The head of a send can have 8 KiB, of which a trace takes up to half.
 _LIST_IN_HEAD_MAX = 1_024
@@ -229,8 +229,8 @@ def header_text(key: str) -> str:
 
 def _post_of(event: Event) -> Post:
     key, shared = key_of(event), _shared_list([event])
-    if "headers" in event.members or event.listed != shared:
-        # As headers of the request, they would lose their case and all but ASCII.
+    if "headers" in event.members or "id" in event.members or event.listed != shared:
+        # As headers of the request, the job's headers would lose their case and all but ASCII.
         return Post("ids=true", body_of([event.encode(shared)]), _EVENTS, key, shared)
     query = "&".join([f"{name}={_quoted(value)}" for name, value in event.members.items()])
     return Post(query, event.data, "application/json", key, shared)
@@ -250,7 +250,7 @@ def body_of(events: Sequence[bytes]) -> bytes:
 def parts_of(events: Sequence[bytes]) -> Iterator[Sequence[bytes]]:
     first, size = 0, 0
     for index, event in enumerate(events):
-        if index > first and (index - first == _EVENTS_MAX or size + len(event) > _EVENTS_MAX_BYTES):
+        if index > first and (index - first == EVENTS_MAX or size + len(event) > EVENTS_MAX_BYTES):
             yield events[first:index]
             first, size = index, 0
         size += len(event) + 1

@@ -57,7 +57,7 @@ class Task[**P, R, C]:
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> PreparedJob[R]:
         """Checks and encodes a job for `Queue.send_many`, without a request."""
         arguments = self._signature().encode_arguments(args, kwargs)
-        return PreparedJob(self._destination()._remote, self.queue._decode_result, self.name, arguments, self._options)
+        return PreparedJob(self._destination()._remote, self.queue, self, arguments, self._options)
 
     def send(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Stores a job, and returns when the server has confirmed it, or when it is written into a transaction."""

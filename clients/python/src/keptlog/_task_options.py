@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The options of a task, which decide how long and how often its jobs are tried."""
 
+import contextlib
 import functools
 import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple, TypedDict
 
+from . import _send_limits
 from ._durations import Duration, seconds
 from ._signature import bare_signature
 
@@ -47,12 +49,19 @@ class TaskLimits(NamedTuple):
         """Says whether the worker must reject a job after its last try, instead of leaving that to the server."""
         return self.has_on_dead or self.max_deliveries is not None
 
-    def with_defaults(self, defaults: Mapping[str, str]) -> TaskLimits:
-        """Fills in the limit and back-off that the queue does not enforce. `on_dead` takes one of those deliveries."""
+    def for_job(self, event: Any, defaults: Mapping[str, str]) -> TaskLimits:
+        """Returns the limits of the job's send, else those of its task, else those that the queue does not enforce.
+
+        `on_dead` takes one of the deliveries of such a default.
+        """
         limits = self
-        if self.max_deliveries is None and "max_deliveries" in defaults:
+        if _send_limits.HEADER in event["headers"]:
+            # A job with an invalid header does not run, and its delivery reports the error.
+            with contextlib.suppress(TypeError):
+                limits = limits._replace(**_send_limits.from_headers(event["headers"]))
+        if limits.max_deliveries is None and "max_deliveries" in defaults:
             limits = limits._replace(max_deliveries=int(defaults["max_deliveries"]) - self.has_on_dead)
-        if self.backoff is None and "backoff" in defaults:
+        if limits.backoff is None and "backoff" in defaults:
             limits = limits._replace(backoff=seconds(defaults["backoff"]))
         return limits
 

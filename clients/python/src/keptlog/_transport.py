@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from urllib.parse import quote
 
 from ._credentials import Credentials
-from ._errors import RequestFailed, ServerAway
+from ._errors import KeptlogError, RequestFailed, ServerAway
 from ._http import Endpoint, Reply, Request, is_tls_mismatch
 
 log = logging.getLogger("keptlog")
@@ -151,6 +151,18 @@ class Transport:
     def _pass_over(self, endpoint: Endpoint) -> None:
         if self._current is endpoint:
             self._current = self._endpoints[(self._endpoints.index(endpoint) + 1) % len(self._endpoints)]
+
+
+class NoServer(Transport):
+    """The transport of the inline mode, which refuses each request."""
+
+    def __init__(self) -> None:
+        self.retry_seconds = self.read_seconds = REQUEST_SECONDS
+        self.urls = frozenset()
+        self._warned = {}
+
+    def request(self, request: Request, timeout: float = REQUEST_SECONDS) -> Reply:
+        raise KeptlogError("This needs a server, but jobs run inline, by keptlog.inline() or the URL 'inline'.")
 
 
 def _retry_after(reply: Reply) -> float:

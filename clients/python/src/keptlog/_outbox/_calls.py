@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .. import _registry
+from .._client import INLINE, variable
 from .._errors import KeptlogError
 from .._latest import Latest
 from .._remote import RemoteQueue
@@ -123,7 +124,7 @@ class Outbox(abc.ABC):
         """Sends the rows of a test now, including those of a transaction that never commits."""
 
     def _is_test(self) -> bool:
-        return Queue._redirect is not None
+        return Queue._redirect is not None or variable("URL") == INLINE
 
     def _has_no_relay(self) -> bool:
         """Says whether only the caller's connection sees the rows, so that the caller must send them."""

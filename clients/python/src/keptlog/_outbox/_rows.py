@@ -2,6 +2,7 @@
 """Turns a call into rows, and a row into the status of its jobs."""
 
 import hashlib
+import itertools
 import json
 import os
 import time
@@ -13,7 +14,7 @@ from typing import Any
 
 from .. import _json, _tracing
 from .._durations import seconds
-from .._sends import Event, body_of, header_text, key_of, key_of_part, parts_of
+from .._sends import EVENTS_MAX, EVENTS_MAX_BYTES, Event, body_of, header_text, key_of, key_of_part, parts_of
 from .._wire import WireJob
 
 SINGLE_JOBS = ("job", "replace")
@@ -62,6 +63,39 @@ def job_id(row_id: str, index: int) -> str:
     return f"{row_id[:-_INDEX_DIGITS]}{index:0{_INDEX_DIGITS}x}"
 
 
+class JobIds:
+    """Gives the jobs of a send their ids before their rows are made, so that a hook can see them.
+
+    The ids decide the rows: a row begins with each job whose index is 0.
+    """
+
+    def __init__(self, is_batch: bool) -> None:
+        self._is_batch = is_batch
+        self._row_id = ""
+        self._count = self._size = 0
+        # A row also gives each job its trace and its time.
+        self._added_bytes = len(json.dumps([_tracing.trace_headers(), {"deliver_at": datetime.now(UTC).isoformat()}]))
+
+    def next(self, event: Event) -> str | None:
+        """Returns None for a job with an idempotency key. Call `add` before you ask for the next id."""
+        if self._is_batch:
+            is_full = self._count == 16**_INDEX_DIGITS
+        else:
+            is_full = self._count == EVENTS_MAX or self._size + len(event.data) > EVENTS_MAX_BYTES
+        if is_full or not self._row_id or self._is_apart(event):
+            self._row_id, self._count, self._size = new_id(), 0, 0
+        return job_id(self._row_id, self._count) if event.idempotency_key is None else None
+
+    def add(self, event: Event) -> None:
+        self._count += 1
+        self._size += len(event.encode(None)) + self._added_bytes
+        if self._is_apart(event):
+            self._row_id = ""
+
+    def _is_apart(self, event: Event) -> bool:
+        return not self._is_batch and _needs_own_row(event)
+
+
 def row_id_of(id: str | None) -> str | None:
     """Returns the id of the row that may have this job, or None if no outbox has made the id."""
     return job_id(id, 0) if id and uuid.UUID(id).version == 7 else None
@@ -102,7 +136,8 @@ def job_rows(address: Address, events: Sequence[Event], key: str | None, is_batc
     events = [_finished(event, now, trace) for event in events]
     rows = []
     for number, part in enumerate([events] if is_batch else _parts(events)):
-        id, first = new_id(), part[0].members
+        first = part[0].members
+        id = first.get("id") or new_id()
         own_key = key_of(part[0]) if key is None else key_of_part(key, number)
         ids = [None if own_key else job_id(id, index) for index in range(len(part))]
         body = body_of(list(map(_encoded, part, ids, strict=True))).decode()
@@ -173,16 +208,24 @@ def _finished(event: Event, now: datetime, trace: Mapping[str, str]) -> Event:
 
 
 def _parts(events: Sequence[Event]) -> Iterator[Sequence[Event]]:
-    """A job with a name or with its own idempotency key gets a row to itself."""
+    if any("id" in event.members for event in events):
+        ids = (event.members.get("id") for event in events)
+        starts = [index for index, id in enumerate(ids) if id == row_id_of(id)]
+        yield from (events[start:end] for start, end in itertools.pairwise([*starts, len(events)]))
+        return
     first = 0
     for end, event in enumerate([*events, None]):
-        if event is None or event.idempotency_key is not None or name_of(event.members):
+        if event is None or _needs_own_row(event):
             for part in parts_of([_encoded(plain, _ANY_ID) for plain in events[first:end]]):
                 yield events[first : first + len(part)]
                 first += len(part)
             if event is not None:
                 yield [event]
             first = end + 1
+
+
+def _needs_own_row(event: Event) -> bool:
+    return event.idempotency_key is not None or name_of(event.members) is not None
 
 
 def _check_batch(events: Sequence[Event]) -> None:

@@ -2,6 +2,8 @@
 """The options of a worker, and their spelling on the command line."""
 
 import argparse
+import re
+import sys
 from collections.abc import Mapping, Sequence
 
 from .._durations import seconds
@@ -34,6 +36,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="jobs at once in each process, or for each queue as in urgent=2,bulk=20 (default: %(default)s)",
     )
     add("--processes", type=_count, default=1, help="processes that run handlers (default: %(default)s)")
+    add("--max-jobs-per-process", type=_count, metavar="JOBS", help="replace a process after so many jobs")
+    add(
+        "--max-memory-per-process",
+        type=_size,
+        metavar="SIZE",
+        help="replace a process whose resident memory exceeds this after a job, as in 200MiB",
+    )
+    add("--health-port", type=_port, metavar="PORT", help="answer /health on this port, for a liveness probe")
+    add("--log-jobs", action="store_true", help="log one line at the end of each try")
     add(
         "--shutdown-timeout",
         type=_duration,
@@ -51,6 +62,26 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--reload", action="store_true", help="for development: restart when a Python file below this directory changes"
     )
+
+
+def option_names() -> list[str]:
+    add_arguments(parser := argparse.ArgumentParser())
+    return list(vars(parser.parse_args([])))
+
+
+def _port(text: str) -> int:
+    if not text.isdecimal() or not 0 < int(text) < 65_536:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a port from 1 to 65535")
+    return int(text)
+
+
+def _size(text: str) -> int:
+    if sys.platform == "win32":
+        raise argparse.ArgumentTypeError("the worker cannot measure its memory on Windows")
+    found = re.fullmatch(r"(\d+(?:\.\d+)?) ?([kmg])(i?)b?", text.lower())
+    if not found or not (size := int(float(found[1]) * (1024 if found[3] else 1000) ** (1 + "kmg".index(found[2])))):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a size with a unit, such as 200MiB or 1.5GB")
+    return size
 
 
 def _count(text: str) -> int:

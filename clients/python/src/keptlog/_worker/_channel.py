@@ -31,7 +31,8 @@ GIVING_UP = "giving up"
 PROGRESS = "progress"
 """From a thread: the current job's progress."""
 IDLE = "idle"
-"""From a thread: it starts no more of its jobs, which have taken so many seconds."""
+"""From a thread: it starts no more of its jobs, which have taken so many seconds. The second value has the resident
+bytes of its process, or 0 if they have no limit."""
 
 STOPPING = "stopping"
 """To the process: the worker's shutdown has begun."""

@@ -14,16 +14,16 @@ from collections.abc import Sequence
 from typing import Any
 
 from .._client import Client
+from .._job_logs import CommandFormatter
 from .._transport import log
 from ._arguments import Concurrency, check_concurrency
 from ._channel import ANSWER, ASK, LOG, READY, Channel, Message
-from ._handlers import Handlers
+from ._handlers import Handlers, Reporting
 from ._queues import WorkerQueue, working_on
 from ._shutdown import handling_signals
 
 SOCKETS_VARIABLE = "_KEPTLOG_WORKER_SOCKETS"
 EXIT_SECONDS = 5
-LOG_FORMAT = "%(asctime)s %(levelname)s [%(process)d] %(name)s: %(message)s"
 _IS_PRINTED = "keptlog_is_printed"
 
 
@@ -69,7 +69,7 @@ def work_as_child(queues: Sequence[WorkerQueue], clients: Sequence[Client], opti
             "directory": os.getcwd(),
             "log_level": log.getEffectiveLevel(),
         }
-        handlers = Handlers(queues, channels)
+        handlers = Handlers(queues, channels, Reporting(options.log_jobs, bool(options.max_memory_per_process)))
         handlers.start_threads()
         # This is JSON, because a pickle could make the supervisor import a class of the program.
         control.write((READY, json.dumps(description, default=os.fspath)))
@@ -125,6 +125,7 @@ def _set_up_logging(level: str) -> None:
 
     handler = logging.StreamHandler()
     handler.addFilter(is_unhandled)
-    logging.basicConfig(level=level, format=LOG_FORMAT, handlers=[handler])
+    handler.setFormatter(CommandFormatter())
+    logging.basicConfig(level=level, handlers=[handler])
     # By default, dictConfig disables each logger that exists, and ours exists from the library's import on.
     log.disabled = False

@@ -37,6 +37,7 @@ from ._channel import BEGUN, GIVING_UP, IDLE, OUTCOME, PROGRESS, RUN, STOP, STOP
 from ._isolation import Isolation, Risk, risk_of
 from ._queues import WorkerQueue, describe
 from ._requests import Report, Requests
+from ._seats import Seat
 from ._setup import keep_declaring
 from ._shutdown import Shutdown
 from ._state import Claim, Postponed, QueueState, Run
@@ -64,6 +65,7 @@ _ISOLATION_DELAY_MAX_SECONDS = 30
 _STUCK_SECONDS = 2 * GRACE_SECONDS
 _STOP_SECONDS = 1
 _LAST_REPORTS_SECONDS = 5
+_STANDSTILL_SECONDS = 60
 
 _worker_numbers = itertools.count(1)
 
@@ -71,6 +73,7 @@ _worker_numbers = itertools.count(1)
 class Process(Protocol):
     """The child in which the handler threads run, if they do not run in the consumer's own process."""
 
+    pid: int
     is_retiring: bool
 
     def exit_text(self, wait: float = 0) -> str | None: ...
@@ -92,12 +95,14 @@ class Consumer:
         shutdown: Shutdown,
         *,
         process: Process | None = None,
+        seat: Seat | None = None,
         suspects: collections.deque[str] | None = None,
         until_empty: bool = False,
     ) -> None:
         self._control, *self._channels = channels
+        self._seat = seat or Seat(next(_worker_numbers))
         # The server tells workers apart by this name.
-        name = f"{product()} ({quote(socket.gethostname())}; pid {os.getpid()}; worker {next(_worker_numbers)})"
+        name = f"{product()} ({quote(socket.gethostname())}; pid {os.getpid()}; worker {self._seat.number})"
         self._name = name
         own = concurrency if isinstance(concurrency, Mapping) else {}
         self._queues = [
@@ -119,7 +124,12 @@ class Consumer:
         self._runs: dict[int, Run] = {}
         self._isolation = Isolation()
         self._postponed: Postponed | None = None
-        self._check_at = 0.0
+        self._check_at = time.monotonic()
+        self._jobs_left = self._seat.max_jobs
+        """The jobs that the process may still be given."""
+        self._jobs_asked = 0
+        """The jobs for which the requests under way have asked."""
+        self._has_stuck_process = False
         self._failure: BaseException | None = None
 
     def run(self) -> None:
@@ -136,9 +146,20 @@ class Consumer:
             began = time.monotonic()
             self._serve(lambda: time.monotonic() - began >= self._shutdown.seconds or self._is_finished())
         finally:
-            self._end()
+            try:
+                self._end()
+            finally:
+                self._seat.leaving.pop(self, None)
         if self._failure is not None:
             raise self._failure
+
+    def is_stuck(self) -> bool:
+        """Says whether only a restart would make this consumer run jobs again. Any thread may ask, without the lock."""
+        lost_threads = 0 if self._process else sum(run.is_stuck for run in list(self._runs.values()))
+        return lost_threads == len(self._channels) or time.monotonic() - self._check_at > _STANDSTILL_SECONDS
+
+    def is_connected(self) -> bool:
+        return all(queue.requests.is_connected for queue in self._queues)
 
     def _serve(self, is_over: Callable[[], bool], seconds: float = math.inf) -> None:
         """Reads the channels and watches the time, until the condition holds or the seconds have passed."""
@@ -173,11 +194,16 @@ class Consumer:
     def _call_server(self) -> None:
         """Gives the idle threads to the first queue that may have jobs."""
         free = len(self._channels) - sum([queue.taken for queue in self._queues]) if self._may_claim() else 0
+        is_shared = bool(self._seat.leaving)
+        free -= self._seat.taken_by_leaving() if is_shared else 0
         for queue in self._queues:
             if queue.pauses:
                 continue
-            # Claims pile up only while the server takes no outcomes.
-            slots = min(free, queue.concurrency - queue.taken) if len(queue.claims) <= 2 * queue.concurrency else 0
+            room = queue.concurrency - queue.taken - (self._seat.taken_by_leaving(queue.number) if is_shared else 0)
+            slots = int(max(0, min(free, room, self._jobs_left - self._jobs_asked)))
+            if len(queue.claims) > 2 * queue.concurrency:
+                # Claims pile up only while the server takes no outcomes.
+                slots = 0
             reports = queue.take_reports() if queue.calls < _CALLS_MAX else []
             if reports:
                 self._start_work(queue, reports, slots, waits=False)
@@ -200,6 +226,8 @@ class Consumer:
 
     def _start_work(self, queue: QueueState, reports: list[Report], slots: int, waits: bool) -> None:
         each = queue.jobs_per_thread if time.monotonic() >= queue.no_prefetch_until else 1
+        if slots * each > (allowed := self._jobs_left - self._jobs_asked) and slots:
+            each = int(allowed // slots)
         if each > 1:
             # A request that is made anyway always fills one thread.
             room = max(math.ceil((_PREFETCH_JOBS_MAX - queue.prefetched) / (each - 1)), bool(reports))
@@ -207,6 +235,7 @@ class Consumer:
             if not (slots or reports or self._stopping.is_set()):
                 return
         queue.taken += slots
+        self._jobs_asked += slots * each
         queue.calls += not waits
         queue.is_waiting |= waits
         self._in_background(self._work, queue, reports, slots, slots * (each - 1), waits)
@@ -219,6 +248,7 @@ class Consumer:
             failure = error
         with self._changing():
             queue.taken -= slots
+            self._jobs_asked -= slots + prefetch
             queue.calls -= not waits
             queue.is_waiting &= not waits
             if reply is None:
@@ -349,6 +379,17 @@ class Consumer:
         number, defaults = claim.queue.number, claim.queue.declared.server.task_defaults
         jobs = Jobs(events, number, claim.id, claim.queue_limit, defaults, claim.last_reasons, claim.in_order, until)
         self._outbox.put((self._channels[thread], (RUN, jobs)))
+        self._jobs_left -= len(events)
+        if self._jobs_left <= 0:
+            self._leave_seat(f"has got its {self._seat.max_jobs} jobs")
+
+    def _leave_seat(self, cause: str) -> None:
+        """Takes no more jobs, so that `run` returns when the running ones have ended and are reported."""
+        if self._process is not None and not self._is_stopping():
+            log.info("A process %s, so another replaces it: pid=%d", cause, self._process.pid)
+            self._seat.leaving[self] = self._queues
+            self._process.is_retiring = True
+            self._stopping.set()
 
     # --- Running ---
 
@@ -378,7 +419,7 @@ class Consumer:
             log.error("%s %s", run.timed_out["reason"], describe(event))
             self._stop_handler(run, interrupts=True)
         if self._process is not None and now >= run.deadline + _STUCK_SECONDS and not run.is_stuck:
-            run.is_stuck = self._process.is_retiring = True
+            run.is_stuck = self._has_stuck_process = self._process.is_retiring = True
             self._stopping.set()
             log.error(
                 "A handler does not stop, so its process ends when its other jobs have finished: %s", describe(event)
@@ -434,7 +475,9 @@ class Consumer:
                 run.job_started = now
                 run.ended_count += 1
             elif kind == IDLE:
-                self._finish(run, value)
+                self._finish(run, value[0])
+                if value[1] > self._seat.max_memory_bytes:
+                    self._leave_seat(f"has grown to {value[1] >> 20} MiB")
             elif kind == PROGRESS:
                 run.progress = value
             elif kind == BEGUN:
@@ -516,7 +559,7 @@ class Consumer:
         """Says whether no more outcomes are to be expected."""
         if self._has_died():
             return True
-        if self._process is not None and self._process.is_retiring:
+        if self._process is not None and self._has_stuck_process:
             # If the stuck handler holds the interpreter's lock or their event loop, the other jobs will never finish.
             return self._process.is_blocked(self._shutdown.seconds) or self._has_only_stuck_handlers()
         is_drained = self._until_empty and all(queue.is_empty for queue in self._queues)

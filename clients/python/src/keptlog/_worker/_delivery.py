@@ -6,12 +6,14 @@ import contextlib
 import inspect
 import logging
 import threading
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
-from .. import _json, _tracing
+from .. import _json, _send_limits, _tracing
 from .._errors import Interrupted
 from .._running import CURRENT, RunningJob
+from .._signature import Signature
 from .._transport import log
 from .._wire import WireEvent
 from . import _outcomes
@@ -52,7 +54,7 @@ class Delivery:
         except TypeError as error:
             return self._logged(_outcomes.rejected(str(error)))
         CURRENT.set(job)
-        limits = task._limits.with_defaults(self._jobs.task_defaults)
+        limits = task._limits.for_job(event, self._jobs.task_defaults)
         is_spent = limits.is_spent(event, queue_limit)
         if not is_spent and (conflict := queue.hook_conflict(name, queue_limit)):
             return self._logged(_outcomes.for_newer_code(conflict, event))
@@ -68,22 +70,36 @@ class Delivery:
         is_dead = outcome["outcome"] == "reject" or (outcome["outcome"] == "retry" and job.last_delivery)
         return self._give_up(task, members, outcome) if is_dead else outcome
 
+    def run_and_log(self, is_traced: bool, level: int) -> Outcome | None:
+        job, began = self._job, time.monotonic()
+        outcome = self.run(is_traced)
+        text = "A try has ended: queue=%s task=%r id=%s delivery=%d outcome=%s duration_ms=%d"
+        end = (_outcomes.name_of(outcome, job.last_delivery), 1000 * (time.monotonic() - began))
+        log.log(level, text, self._queue.remote.name, job.task, job.id, job.delivery_count, *end)
+        return outcome
+
     def _try(self, task: Any, members: dict[str, Any], is_traced: bool) -> Outcome | None:
-        job, stop = self._job, self._job._stop
+        job, stop, queue_limit = self._job, self._job._stop, self._jobs.queue_limit
         try:
             signature = task._signature()
             try:
+                asked = _send_limits.from_headers(job._event["headers"]).get("max_deliveries")
                 arguments, surplus = signature.decode_arguments(members, job._event["headers"], task._ignores)
             except TypeError as error:
                 raise Misfit(str(error)) from None
             if surplus:
                 raise Surplus(surplus)
             job.arguments = arguments
+            if asked and asked > (allowed := task._limits._replace(max_deliveries=asked).last_try(queue_limit)):
+                self._queue.remote.transport.warn(
+                    f"A job asks for {asked} tries, but the queue {self._queue.remote.name} allows it only {allowed}. "
+                    f"Raise the queue's max_deliveries: task={task.name!r}"
+                )
             if job.batch is not None and job.batch.failed and not task._after_failures:
                 return self._logged(_outcomes.batch_failed(job.batch.failed, job.batch.total))
             function = task.function if task._guards_itself else stop.guard(task.function)
             if task._hooks:
-                function = self._with_hooks(function, task._hooks)
+                function = with_hooks(function, task._hooks, job, self._wait_for)
             if is_traced:
                 with _tracing.job_span(self._queue.remote.name, task.name, job.id, job._event["headers"]):
                     result = self._call(function, arguments)
@@ -106,14 +122,9 @@ class Delivery:
             return None
         if stop.is_requested:
             self._log(logging.INFO, "The handler has returned without noticing the stop, so the job is done")
-        else:
-            self._log(logging.DEBUG, "The handler has returned")
-        try:
-            encoded: bytes = b"" if result is None else signature.encode_result(result)
-        except Exception as error:  # noqa: BLE001 - The work is done, whatever a model's own code raises here.
-            cause = str(error) if isinstance(error, TypeError | ValueError) else f"The result is invalid: {error!r}"
-            self._log(logging.WARNING, "The job is done, but its result cannot be stored", cause)
-            return _outcomes.done_without_result(cause)
+        if isinstance(encoded := encoded_result(signature, result), str):
+            self._log(logging.WARNING, "The job is done, but its result cannot be stored", encoded)
+            return _outcomes.done_without_result(encoded)
         return encoded
 
     def _give_up(self, task: Any, members: dict[str, Any], release: Release) -> Release | None:
@@ -127,7 +138,7 @@ class Delivery:
             try:
                 job.arguments, surplus = task._signature().decode_arguments(members, event["headers"], task._ignores)
             except TypeError as error:
-                if task._limits.with_defaults(self._jobs.task_defaults).is_spent(job._event, self._jobs.queue_limit):
+                if task._limits.for_job(event, self._jobs.task_defaults).is_spent(event, self._jobs.queue_limit):
                     return self._logged(_outcomes.for_newer_code(str(error), job._event))
                 raise
             if surplus and (later := _outcomes.for_newer_code(surplus, event, True))["outcome"] != "reject":
@@ -141,28 +152,6 @@ class Delivery:
             self._log(logging.WARNING, "The task's on_dead was stopped before its end", job.reason)
             return None
         return verdict
-
-    def _with_hooks(self, function: Callable[..., Any], hooks: Sequence[Any]) -> Callable[..., Any]:
-        """An async handler's hooks run in its coroutine, so that they share its thread and its context."""
-        job = self._job
-
-        def call(**arguments: Any) -> Any:
-            with contextlib.ExitStack() as stack:
-                for hook in hooks:
-                    stack.enter_context(hook(job))
-                result = function(**arguments)
-                # A plain decorator may hide an async handler.
-                job.result = self._wait_for(result) if inspect.isawaitable(result) else result
-                return job.result
-
-        async def call_async(**arguments: Any) -> Any:
-            with contextlib.ExitStack() as stack:
-                for hook in hooks:
-                    stack.enter_context(hook(job))
-                job.result = await function(**arguments)
-                return job.result
-
-        return call_async if inspect.iscoroutinefunction(function) else call
 
     def _call(self, function: Callable[..., Any], arguments: dict[str, Any]) -> Any:
         result = (self._queue.wrap(function) if self._queue.wrap else function)(**arguments)
@@ -190,6 +179,38 @@ class Delivery:
             # A formatter prints this text if it is set, and an error tracker still gets the exception itself.
             record.exc_text = traceback or None
             log.handle(record)
+
+
+def with_hooks(
+    function: Callable[..., Any], hooks: Sequence[Any], job: RunningJob, wait_for: Callable[[Awaitable[Any]], Any]
+) -> Callable[..., Any]:
+    """An async handler's hooks run in its coroutine, so that they share its thread and its context."""
+
+    def call(**arguments: Any) -> Any:
+        with contextlib.ExitStack() as stack:
+            for hook in hooks:
+                stack.enter_context(hook(job))
+            result = function(**arguments)
+            # A plain decorator may hide an async handler.
+            job.result = wait_for(result) if inspect.isawaitable(result) else result
+            return job.result
+
+    async def call_async(**arguments: Any) -> Any:
+        with contextlib.ExitStack() as stack:
+            for hook in hooks:
+                stack.enter_context(hook(job))
+            job.result = await function(**arguments)
+            return job.result
+
+    return call_async if inspect.iscoroutinefunction(function) else call
+
+
+def encoded_result(signature: Signature, result: Any) -> bytes | str:
+    """Returns the result's JSON, which is empty for None, or else a sentence that says why it cannot be stored."""
+    try:
+        return b"" if result is None else signature.encode_result(result)
+    except Exception as error:  # noqa: BLE001 - The work is done, whatever a model's own code raises here.
+        return str(error) if isinstance(error, TypeError | ValueError) else f"The result is invalid: {error!r}"
 
 
 def _object_in(event: WireEvent) -> dict[str, Any]:

@@ -4,35 +4,51 @@
 import asyncio
 import contextlib
 import contextvars
+import logging
 import selectors
 import threading
 import time
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from .. import _tracing
 from .._batch import Batch
+from .._job_logs import name_jobs_in_records
 from .._running import RunningJob
 from .._stops import Interrupter, Stop, interrupter_of_this_thread
+from .._transport import log
 from . import _outcomes
 from ._channel import ALIVE, IDLE, OUTCOME, PROGRESS, STOP, STOPPING, Channel, Jobs, Message
 from ._delivery import Delivery
 from ._outcomes import Outcome
 from ._queues import WorkerQueue
+from ._seats import resident_bytes
 
 _PROGRESS_SECONDS = 0.2
+
+
+class Reporting(NamedTuple):
+    """What the handler threads tell beyond the outcomes."""
+
+    logs_jobs: bool = False
+    measures_memory: bool = False
 
 
 class Handlers:
     """The handler threads of one process. The first channel is for control, and each further one has a thread."""
 
     def __init__(
-        self, queues: Sequence[WorkerQueue], channels: Sequence[Channel], loop: asyncio.AbstractEventLoop | None = None
+        self,
+        queues: Sequence[WorkerQueue],
+        channels: Sequence[Channel],
+        reporting: Reporting,
+        loop: asyncio.AbstractEventLoop | None = None,
     ) -> None:
+        name_jobs_in_records()
         self._control, *others = channels
         self._loop = _EventLoop(loop)
         self._stopping = threading.Event()
-        self.threads = [HandlerThread(queues, channel, self._loop, self._stopping) for channel in others]
+        self.threads = [HandlerThread(queues, channel, reporting, self._loop, self._stopping) for channel in others]
 
     def start_threads(self) -> None:
         for number, thread in enumerate(self.threads):
@@ -75,8 +91,15 @@ class Handlers:
 
 class HandlerThread:
     def __init__(
-        self, queues: Sequence[WorkerQueue], channel: Channel, loop: _EventLoop, stopping: threading.Event
+        self,
+        queues: Sequence[WorkerQueue],
+        channel: Channel,
+        reporting: Reporting,
+        loop: _EventLoop,
+        stopping: threading.Event,
     ) -> None:
+        self._log_level = logging.INFO if reporting.logs_jobs else logging.DEBUG
+        self._measures_memory = reporting.measures_memory
         self._queues = queues
         self._addresses = {queue.remote.address for queue in queues}
         self._channel = channel
@@ -121,6 +144,7 @@ class HandlerThread:
 
     def _run_jobs(self, jobs: Jobs, interrupter: Interrupter) -> None:
         queue, is_traced, began = self._queues[jobs.queue_number], _tracing.is_configured(), time.monotonic()
+        is_logged = log.isEnabledFor(self._log_level)
         for event in jobs.events:
             is_last, stop = event["delivery_count"] >= jobs.queue_limit, Stop(interrupter)
             job = RunningJob(event, is_last, self._report, self._addresses, stop, self._stopping)
@@ -135,19 +159,26 @@ class HandlerThread:
             else:
                 delivery = Delivery(job, queue, jobs, self._channel, self._wait_for)
                 # Each job has its own context, so that it sees no context variable that an earlier handler has set.
-                outcome = contextvars.copy_context().run(delivery.run, is_traced)
+                context = contextvars.copy_context()
+                if is_logged:
+                    outcome = context.run(delivery.run_and_log, is_traced, self._log_level)
+                else:
+                    outcome = context.run(delivery.run, is_traced)
             with self._lock:
                 self._job, self._progress, self._progress_due = None, None, 0
                 if event is jobs.events[-1] or stop.is_requested or (jobs.in_order and not isinstance(outcome, bytes)):
-                    self._channel.write((OUTCOME, outcome), (IDLE, time.monotonic() - began))
+                    self._channel.write((OUTCOME, outcome), self._idle(began))
                     return
                 if isinstance(outcome, bytes):
                     self._channel.write_bytes(outcome)
                 else:
                     self._channel.write((OUTCOME, outcome))
                 if time.monotonic() >= jobs.start_until:
-                    self._channel.write((IDLE, time.monotonic() - began))
+                    self._channel.write(self._idle(began))
                     return
+
+    def _idle(self, began: float) -> Message:
+        return IDLE, (time.monotonic() - began, resident_bytes() if self._measures_memory else 0)
 
     def _wait_for(self, awaitable: Awaitable[Any]) -> Any:
         async def run() -> tuple[Any, BaseException | None]:

@@ -89,7 +89,7 @@ def of_exception(
     if isinstance(cause, Snooze):
         return put_off("The task has snoozed.", cause.delay) | returned()
     is_final = isinstance(cause, Reject) or not _is_one_of(cause, (*retry_on, Retry, Snooze))
-    release = (rejected if is_final else failed)(_reason(cause))
+    release = (rejected if is_final else failed)(reason_of(cause))
     if isinstance(cause, Retry) and cause.delay is not None:
         release["delay"] = to_wire(cause.delay)
     return release | {"detail": _shortened(traceback_text)}
@@ -123,6 +123,14 @@ def under_limits(
         pause = min(limits.backoff * 2 ** min(count - 1, 64), longest) * random.uniform(1, 1.2)
         return release | {"delay": to_wire(min(pause, _DELAY_MAX_SECONDS))}
     return release if seconds(queue_options["backoff"]) else release | {"min_delay": "1s"}
+
+
+def name_of(outcome: Outcome | None, is_last_delivery: bool) -> str:
+    """Returns the word that the log has for the end of a try. None stands for a handler that was stopped."""
+    if outcome is None:
+        return "stopped"
+    kind = "done" if isinstance(outcome, bytes) else outcome["outcome"]
+    return {"done": "done", "reject": "dead", "retry": "dead" if is_last_delivery else "failed"}.get(kind, "put_off")
 
 
 def without_pause(release: Release) -> Release:
@@ -171,7 +179,7 @@ def _decisive(error: BaseException) -> BaseException:
     return error
 
 
-def _reason(error: BaseException) -> str:
+def reason_of(error: BaseException) -> str:
     summary = traceback.TracebackException(type(error), error, None)
     message = str(summary)
     if isinstance(error, Reject | Retry) and message:

@@ -8,6 +8,7 @@ import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
+from .. import _send_limits
 from .._remote import RemoteQueue
 from .._schedules import Schedule
 from .._task_options import TaskLimits
@@ -56,7 +57,7 @@ class WorkerQueue:
 
     def limits_of(self, event: WireEvent) -> TaskLimits:
         task = self.task(task_of(event) or "")
-        return (task._limits if task else _UNKNOWN_TASK).with_defaults(self.server.task_defaults)
+        return (task._limits if task else _UNKNOWN_TASK).for_job(event, self.server.task_defaults)
 
     def hook_conflict(self, name: str, queue_limit: float) -> str | None:
         """Says why a task of another queue cannot run here, if this queue leaves no delivery for its `on_dead`."""
@@ -69,8 +70,8 @@ class WorkerQueue:
 
     def has_single_try(self, events: Sequence[WireEvent], queue_limit: float) -> bool:
         """Says whether one of these jobs has only one try, which the server cannot know."""
-        tasks = map(self.task, {task_of(event) or "" for event in events})
-        return any(task and task._limits.counts_tries and task._limits.last_try(queue_limit) == 1 for task in tasks)
+        kinds = {(task_of(event), str(event["headers"].get(_send_limits.HEADER))): event for event in events}
+        return any(one.counts_tries and one.last_try(queue_limit) == 1 for one in map(self.limits_of, kinds.values()))
 
 
 def task_of(event: WireEvent) -> str | None:

@@ -45,6 +45,8 @@ class Requests:
         self._lock = threading.Lock()
         self.unanswered: list[str] = []
         """The calls whose reply was lost. The next request has the server take their jobs back."""
+        self.is_connected = True
+        """Whether the server has accepted the latest call."""
         self._backoff = Backoff()
         self._starting_until = time.monotonic() + _REFUSAL_SECONDS
         self._is_away = False
@@ -154,7 +156,12 @@ class Requests:
         if named:
             members = [*members, b'"unanswered":%s' % json.dumps(named).encode()]
         body = b"{%s}" % b",".join(members) if members else b""
-        reply: WireWork = self._post(f"/work{query}", body, timeout).json()
+        try:
+            reply: WireWork = self._post(f"/work{query}", body, timeout).json()
+        except RequestFailed:
+            self.is_connected = False
+            raise
+        self.is_connected = True
         if named:
             with self._lock:
                 self.unanswered = [id for id in self.unanswered if id not in named]

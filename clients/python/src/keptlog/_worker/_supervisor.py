@@ -25,24 +25,27 @@ from typing import Any, NoReturn
 
 from .._client import Client
 from .._errors import KeptlogError
+from .._job_logs import CommandFormatter
 from .._remote import RemoteQueue
 from .._schedules import Schedule
 from .._task_options import TaskLimits
 from .._transport import REQUEST_SECONDS, log
-from ._arguments import thread_count
+from ._arguments import option_names, thread_count
 from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel
-from ._child import EXIT_SECONDS, LOG_FORMAT, SOCKETS_VARIABLE
+from ._child import EXIT_SECONDS, SOCKETS_VARIABLE
 from ._consumer import Consumer
 from ._file_limit import raise_file_limit
+from ._health import Health
 from ._queues import ServerView, WorkerQueue
 from ._reload import RELOAD_SHUTDOWN_SECONDS, run_with_reloads
+from ._seats import Seat
 from ._setup import set_up_all
 from ._shutdown import Shutdown, handling_signals
 
 _POLL_SECONDS = 0.05
 _RESTART_SECONDS = 0.5
 _FAILED_STARTS_MAX = 3
-# For each of `--processes`, this many with a stuck handler are replaced before they have ended.
+# For each of `--processes`, this many are replaced before they have ended.
 _RETIRING_MAX = 3
 # A child writes several times a second, unless a handler holds the interpreter's lock.
 _BLOCKED_SECONDS = 1
@@ -67,8 +70,7 @@ def become_supervisor(command: Sequence[str], options: argparse.Namespace) -> No
 
 
 def _supervisor_command(command: Sequence[str], options: argparse.Namespace, **changes: object) -> list[str]:
-    names = ("concurrency", "processes", "shutdown_timeout", "log_level", "reload")
-    values = {name: getattr(options, name) for name in names} | changes
+    values = {name: getattr(options, name) for name in option_names()} | changes
     call = f"supervise({list(command)!a}, argparse.Namespace(**{values!a}))"
     return python_command(f"import argparse; from keptlog._worker import supervise; {call}")
 
@@ -95,6 +97,9 @@ class _Supervisor:
         self._start_child = functools.partial(_Child, command, threads, dict(os.environ), os.getcwd())
         self._options = options
         self._shutdown = Shutdown(None, options.shutdown_timeout)
+        self._health = Health(is_loaded=False)
+        limits = options.max_jobs_per_process or math.inf, options.max_memory_per_process or math.inf
+        self._seats = [Seat(number, *limits) for number in range(1, options.processes + 1)]
         self._children: dict[_Child, threading.Thread] = {}
         self._suspects: collections.deque[str] = collections.deque(maxlen=100 + threads * options.processes)
         self._setting_up = threading.Lock()
@@ -113,7 +118,7 @@ class _Supervisor:
         log.addHandler(child_log)
         log.setLevel(self._options.log_level)
         log.propagate = False
-        with handling_signals(self._shutdown.on_signal):
+        with handling_signals(self._shutdown.on_signal), self._health.answering(self._options.health_port):
             try:
                 while not self._shutdown.requested.is_set():
                     self._start_children()
@@ -135,21 +140,30 @@ class _Supervisor:
             return
         retiring = {child for child in self._children if child.is_retiring}
         wanted = self._options.processes + min(len(retiring), _RETIRING_MAX * self._options.processes)
-        for _ in range(wanted - len(self._children)):
-            child = self._start_child(retiring)
+        filled = {child.seat for child in self._children if child not in retiring}
+        for seat in [seat for seat in self._seats if seat not in filled][: max(0, wanted - len(self._children))]:
+            child = self._start_child(seat, retiring)
             self._children[child] = threading.Thread(target=self._serve, args=(child,), name="keptlog-consumer")
             self._children[child].start()
 
     def _serve(self, child: _Child) -> None:
         try:
             if queues := child.await_queues(self._shutdown.requested):
-                child.predecessors = set()
+                child.predecessors, self._health.is_loaded = set(), True
                 # Only the first child's queues are set up, so the others need what the server has answered then.
                 views = [self._views.setdefault(queue.remote.address, queue.server) for queue in queues]
                 queues = [dataclasses.replace(queue, server=view) for queue, view in zip(queues, views, strict=True)]
                 self._set_up(queues)
-                concurrency, suspects = self._options.concurrency, self._suspects
-                Consumer(queues, concurrency, child.channels, self._shutdown, process=child, suspects=suspects).run()
+                consumer = Consumer(
+                    queues,
+                    self._options.concurrency,
+                    child.channels,
+                    self._shutdown,
+                    process=child,
+                    seat=child.seat,
+                    suspects=self._suspects,
+                )
+                self._health.run(consumer)
         except BaseException as error:  # noqa: BLE001 - The method run raises it once all children have ended.
             self._failure = self._failure or error
             self._shutdown.requested.set()
@@ -205,8 +219,10 @@ class _Child:
         threads: int,
         variables: dict[str, str],
         directory: str,
+        seat: Seat,
         predecessors: set[_Child],
     ) -> None:
+        self.seat = seat
         self.predecessors = predecessors
         """The retiring children beside which this one starts."""
         self.is_retiring = False
@@ -352,7 +368,7 @@ class _ChildLog(logging.Handler):
         self._children = children
         self._unheard: collections.deque[logging.LogRecord] = collections.deque(maxlen=_UNHEARD_RECORDS_MAX)
         self._printer = logging.StreamHandler()
-        self._printer.setFormatter(logging.Formatter(LOG_FORMAT))
+        self._printer.setFormatter(CommandFormatter())
 
     def emit(self, record: logging.LogRecord) -> None:
         if not self._pass_on(record, is_printed=False):

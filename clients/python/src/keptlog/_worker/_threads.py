@@ -14,26 +14,33 @@ from ._arguments import Concurrency, check_concurrency, thread_count
 from ._channel import Channel
 from ._consumer import Consumer
 from ._file_limit import raise_file_limit
-from ._handlers import Handlers
+from ._handlers import Handlers, Reporting
+from ._health import Health
 from ._queues import WorkerQueue, working_on
 from ._setup import set_up, set_up_all
 from ._shutdown import Shutdown, handling_signals
 
 
 def work_in_threads(
-    queues: Sequence[WorkerQueue], concurrency: Concurrency, stop: threading.Event | None, shutdown_timeout: Duration
+    queues: Sequence[WorkerQueue],
+    concurrency: Concurrency,
+    stop: threading.Event | None,
+    shutdown_timeout: Duration,
+    log_jobs: bool,
+    health_port: int | None,
 ) -> None:
-    shutdown = Shutdown(stop, shutdown_timeout)
+    shutdown, health = Shutdown(stop, shutdown_timeout), Health(is_loaded=True)
     takes_signals = stop is None and threading.current_thread() is threading.main_thread()
     # By default, dictConfig disables each logger that exists, and ours exists from the library's import on.
     log.disabled = False
-    with working_on(queues), handling_signals(shutdown.on_signal) if takes_signals else contextlib.nullcontext():
+    signals = handling_signals(shutdown.on_signal) if takes_signals else contextlib.nullcontext()
+    with working_on(queues), signals, health.answering(health_port):
         check_concurrency(concurrency, [queue.remote.name for queue in queues])
         raise_file_limit(thread_count(concurrency))
         set_up_all(queues, shutdown.requested)
-        channels, handlers = _connect(queues, thread_count(concurrency), None)
+        channels, handlers = _connect(queues, thread_count(concurrency), Reporting(log_jobs), None)
         handlers.start_threads()
-        Consumer(queues, concurrency, channels, shutdown).run()
+        health.run(Consumer(queues, concurrency, channels, shutdown))
 
 
 def drain(queues: Sequence[WorkerQueue], loop: asyncio.AbstractEventLoop | None) -> None:
@@ -42,7 +49,7 @@ def drain(queues: Sequence[WorkerQueue], loop: asyncio.AbstractEventLoop | None)
     with working_on(queues), ThreadPoolExecutor(1, "keptlog-consumer") as executor:
         for queue in queues:
             set_up(queue, "once")
-        channels, handlers = _connect(queues, 1, loop)
+        channels, handlers = _connect(queues, 1, Reporting(), loop)
         consuming = executor.submit(Consumer(queues, 1, channels, shutdown, until_empty=True).run)
         try:
             handlers.threads[0].run()
@@ -52,9 +59,9 @@ def drain(queues: Sequence[WorkerQueue], loop: asyncio.AbstractEventLoop | None)
 
 
 def _connect(
-    queues: Sequence[WorkerQueue], count: int, loop: asyncio.AbstractEventLoop | None
+    queues: Sequence[WorkerQueue], count: int, reporting: Reporting, loop: asyncio.AbstractEventLoop | None
 ) -> tuple[Sequence[Channel], Handlers]:
     ours, theirs = zip(*(map(Channel, socket.socketpair()) for _ in range(1 + count)), strict=True)
-    handlers = Handlers(queues, theirs, loop)
+    handlers = Handlers(queues, theirs, reporting, loop)
     threading.Thread(target=handlers.run, name="keptlog-control", daemon=True).start()
     return ours, handlers

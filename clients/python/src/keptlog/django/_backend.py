@@ -27,6 +27,7 @@ from django.utils.json import normalize_json
 from django.utils.module_loading import import_string
 
 from .. import _members
+from .._before_send import OutgoingJob, check_hook
 from .._client import Client
 from .._codec import to_json
 from .._errors import JobNotFound, Reject
@@ -41,7 +42,7 @@ from .._worker._outcomes import Misfit, Surplus, of_exception, tracebacks
 from ._connections import like_a_request
 from ._discovery import import_task_modules
 
-_OPTIONS = ("around", "client", "ignores", "imports", "queue_options", "stream", "time_limit")
+_OPTIONS = ("around", "before_send", "client", "ignores", "imports", "queue_options", "stream", "time_limit")
 _STATUSES = {
     "running": TaskResultStatus.RUNNING,
     "done": TaskResultStatus.SUCCESSFUL,
@@ -85,8 +86,10 @@ class KeptlogBackend(BaseTaskBackend):
         return result
 
     async def aenqueue[**P, R](self, task: Task[P, R], args: Any, kwargs: Any) -> TaskResult[P, R]:
-        # The base class would make all sends take turns in one thread.
-        result = await sync_to_async(self._store, thread_sensitive=False)(task, args, kwargs)
+        # The base class would make all sends take turns in one thread. Only a task that runs inline needs that thread,
+        # which has the caller's connections.
+        is_inline = task.queue_name in self._senders and self._senders[task.queue_name]._remote().is_inline
+        result = await sync_to_async(self._store, thread_sensitive=is_inline)(task, args, kwargs)
         await task_enqueued.asend(type(self), task_result=result)
         return result
 
@@ -124,7 +127,17 @@ class KeptlogBackend(BaseTaskBackend):
     def _new_queues(self) -> dict[str, Queue]:
         client, stream = Client(**self.options.get("client", {})), self.options.get("stream")
         options = self.options.get("queue_options", {})
-        return {name: Queue(name, client=client, stream=stream, **options.get(name, {})) for name in self._queue_names}
+        queues = {
+            name: Queue(name, client=client, stream=stream, **options.get(name, {})) for name in self._queue_names
+        }
+        for name, queue in queues.items():
+            queue._with_tasks = functools.partial(self._worker_queue, name)
+            for path in self.options.get("before_send", ()):
+                queue.before_send(functools.partial(_call_send_hook, path))
+        return queues
+
+    def _worker_queue(self, name: str) -> Queue:
+        return self.worker_queues(name)[0]
 
     def _discovered(self, wanted: str | None) -> dict[str, Task[..., Any]]:
         """A sender leaves the lazy imports alone if it finds the `wanted` task without them."""
@@ -152,6 +165,8 @@ class KeptlogBackend(BaseTaskBackend):
         if at is not None and timezone.is_naive(at):
             at = timezone.make_aware(at)
         job = self._senders[task.queue_name].send(task.module_path, arguments, at=at)
+        if job._remote().is_inline:
+            return self._result_from(task, job.status())
         return self._new_result(task, job.id, arguments, TaskResultStatus.READY, enqueued_at=_enqueued_at(job))
 
     def _handler(self, task: Task[..., Any]) -> Callable[..., Any]:
@@ -214,7 +229,7 @@ class KeptlogBackend(BaseTaskBackend):
         # A receiver that fails must not make a finished task run again. Django logs its error.
         task_finished.send_robust(type(self), task_result=result)
 
-    def _result_from(self, task: Task[..., Any], job: JobStatus) -> TaskResult[..., Any]:
+    def _result_from[**P, R](self, task: Task[P, R], job: JobStatus) -> TaskResult[P, R]:
         status = _STATUSES.get(job.state, TaskResultStatus.FAILED if job.ended else TaskResultStatus.READY)
         failures = job.failures[::-1]
         errors = [TaskError(exception_class_path=_class_in(one.reason), traceback=one.detail) for one in failures]
@@ -262,6 +277,12 @@ def _discover(imports: tuple[str, ...], app_names: tuple[str, ...], eagerly: boo
     # isinstance would evaluate lazy objects, such as the settings.
     members = (member for module in modules for member in vars(module).values() if issubclass(type(member), Task))
     return {task.module_path: task for task in members}
+
+
+def _call_send_hook(path: str, job: OutgoingJob) -> None:
+    """Imports the hook only now, because Django creates the backend while it imports the first module of tasks."""
+    check_hook(hook := import_string(path))
+    hook(job)
 
 
 def _enqueued_at(job: Job[Any]) -> datetime | None:

@@ -9,6 +9,7 @@ TASKS = {
         "QUEUES": ["urgent", "default"],
         "OPTIONS": {
             "around": ["shop.queues.hook"],
+            "before_send": ["shop.queues.add_tenant"],
             "ignores": {"shop.tasks.add": ["removed"]},
             "imports": ["shop.reports"],
             "queue_options": {"default": {"max_deliveries": 2, "backoff": "1h"}},

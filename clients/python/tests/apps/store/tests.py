@@ -44,6 +44,10 @@ class WithKeptlog:
         self.keptlog.drain(orders)
         assert shipped == []
 
+    def test_inline_jobs_run_at_once(self):
+        with keptlog.inline(), transaction.atomic():
+            assert (orders.job(pack.send("tea").result()).result(), mail.enqueue("tea").return_value) == ("tea", "TEA")
+
     async def test_an_async_test_drains_too(self):
         await sync_to_async(transaction.atomic(ship.send))("tea")
         await self.keptlog.drain_async(orders)

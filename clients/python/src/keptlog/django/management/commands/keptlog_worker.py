@@ -15,6 +15,9 @@ from keptlog.django._connections import like_a_request
 from keptlog.django._discovery import import_task_modules
 lazy from keptlog.django import KeptlogBackend
 
+_FOR_ANY_WORKER = ("concurrency", "shutdown_timeout", "log_jobs", "health_port")
+_NEED_PROCESSES = ("reload", "max_jobs_per_process", "max_memory_per_process")
+
 
 class Command(BaseCommand):
     help = "Runs the tasks of a Keptlog backend, and those of your own keptlog.Queue objects."
@@ -41,12 +44,13 @@ class Command(BaseCommand):
         queues = _queues(options["backend"], options["queues"])
         if is_child():
             work_on(queues, argparse.Namespace(**options))
-        elif options["processes"] > 1 or options["reload"]:
+        elif options["processes"] > 1 or any(options[name] for name in _NEED_PROCESSES):
+            names = ", ".join(_NEED_PROCESSES)
             raise CommandError(
-                "call_command runs the worker in the caller's process, so leave out processes and reload."
+                f"call_command runs the worker in the caller's process, so leave out processes, {names}."
             )
         else:
-            work(queues, concurrency=options["concurrency"], shutdown_timeout=options["shutdown_timeout"])
+            work(queues, **{name: options[name] for name in _FOR_ANY_WORKER})
 
 
 def _command_line() -> list[str]:
