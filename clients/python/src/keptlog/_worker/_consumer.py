@@ -343,7 +343,7 @@ class Consumer:
 
     def _offer(self, claim: Claim, events: list[WireEvent], risk: Risk) -> None:
         if self._is_stopping() or self._postponed or not self._isolation.admits(Risk.NONE) or not self._idle:
-            self._leave_to_others(claim, events, _RETRY_SECONDS if risk is Risk.ISOLATED else 0)
+            self._leave_to_others(claim, events, risk, _RETRY_SECONDS if risk is Risk.ISOLATED else 0)
         elif self._isolation.admits(risk):
             self._start(claim, events, risk)
         else:
@@ -353,19 +353,21 @@ class Consumer:
             if waits:
                 self._postponed = Postponed(claim, events[0], risk, now + known, delay)
             else:
-                self._leave_to_others(claim, events, delay)
+                self._leave_to_others(claim, events, risk, delay)
 
     def _resume_postponed(self) -> None:
         if job := self._postponed:
             if self._is_stopping() or time.monotonic() >= job.until or job.claim.is_lost:
                 self._postponed = None
-                self._leave_to_others(job.claim, [job.event], job.delay)
+                self._leave_to_others(job.claim, [job.event], job.risk, job.delay)
             elif self._isolation.admits(job.risk):
                 self._postponed = None
                 self._start(job.claim, [job.event], job.risk)
 
-    def _leave_to_others(self, claim: Claim, events: list[WireEvent], delay: float) -> None:
+    def _leave_to_others(self, claim: Claim, events: list[WireEvent], risk: Risk, delay: float) -> None:
         reason = "The job waits for an idle worker, because one of its earlier workers has died."
+        if risk is Risk.LAST_DELIVERY:
+            reason = "The job waits for another worker, because a job in this one may crash it."
         is_put_off = delay and not self._is_stopping()
         claim.release(events, _outcomes.put_off(reason, delay) if is_put_off else _outcomes.unstarted())
 
