@@ -4,7 +4,7 @@
 import contextlib
 import copy
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from . import _json, _tracing
 from ._before_send import Hooked, run_hooks
@@ -19,11 +19,9 @@ from ._signature import Payload
 from ._status import JobStatus, is_outcome_forgotten, status_of
 from ._steps import Steps, run, run_async
 from ._wire import EventBatch
-
-if TYPE_CHECKING:
-    from ._inline import InlineQueue
-    from ._queue import Queue
-    from ._task import Task
+lazy from ._inline import InlineQueue
+lazy from ._queue import Queue
+lazy from ._task import Task
 
 
 class PreparedJob[R]:
@@ -218,7 +216,7 @@ def _taken_here(
     outbox = remote.outbox_for(transaction)
     if remote.is_inline:
         tasks = [job._queue._find_task(job._task) if isinstance(job._task, str) else job._task for job in jobs]
-        receipts = yield from cast("InlineQueue", remote).run(events, tasks, is_batch)
+        receipts = yield from cast(InlineQueue, remote).run(events, tasks, is_batch)
         # The handles keep this queue, so that they still work after the block of `inline`.
         pairs = zip(jobs, receipts, strict=True)
         return [Job(receipt.id, lambda: remote, job._queue._decode_result, receipt) for job, receipt in pairs]
