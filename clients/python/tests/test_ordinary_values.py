@@ -5,11 +5,12 @@ import collections
 import ipaddress
 import json
 import uuid
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
-from typing import Annotated, Any, NotRequired, Protocol, ReadOnly, TypedDict
+from typing import Annotated, Any, Literal, NotRequired, Protocol, ReadOnly, TypedDict
 
 import pydantic
 import pytest
@@ -168,3 +169,31 @@ def test_a_secret_is_refused_although_pydantic_knows_it():
 def test_a_delay_that_has_just_become_negative_is_none(delay):
     assert event_members("task", {"delay": delay})["deliver_after"] == "0s"
     assert keptlog.Retry(delay=delay).delay == keptlog.Snooze(delay).delay == 0
+
+
+type Row = dict[str, Any]
+type Json = dict[str, Json] | list[Json] | str | int | float | bool | None
+type Many[T] = list[T]
+
+
+@pytest.mark.parametrize(
+    "hint",
+    [
+        list[dict[str, object]],
+        Sequence[Mapping[str, Literal["a"] | int | list[float]]],
+        Many[Row],
+        Json,
+        pydantic.JsonValue,
+    ],
+)
+def test_plain_json_under_a_plain_annotation_is_checked_without_a_walk(hint, monkeypatch):
+    monkeypatch.setattr("keptlog._codec._write", lambda *_, **__: pytest.fail("The value has taken the slow path."))
+    assert_arrives(signature_of(hint), [{"name": "a", "count": 1, "prices": [1.0, 2]}])
+
+
+def test_a_plain_annotation_still_refuses_and_an_alias_of_other_types_still_converts():
+    for hint, value in ((Sequence[Literal["a"]], ["b"]), (Many[Many[int]], [["1"]]), (list[object], [ID])):
+        with pytest.raises(TypeError):
+            as_argument(signature_of(hint), value)
+    assert_arrives(signature_of(Many[Many[uuid.UUID]]), [[ID]])
+    assert_arrives(signature_of(frozendict[str, int]), frozendict(a=1))

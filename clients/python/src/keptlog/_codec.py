@@ -315,12 +315,18 @@ def _in_order(items: Any) -> Any:
 # Reading
 
 
-def _names_only_json(hint: Any) -> bool:
+def _names_only_json(hint: Any, aliases: tuple[Any, ...] = ()) -> bool:
+    """`aliases` has those that contain this annotation, because an alias may refer to itself."""
     kind, parameters = origin(hint), typing.get_args(hint)
-    if kind is dict and parameters and parameters[0] not in (str, Any):
+    if kind is typing.Literal:
+        return all(type(choice) is str for choice in parameters)
+    if kind not in aliases and (meant := meaning(hint)) is not hint:
+        return _names_only_json(meant, (*aliases, kind) if isinstance(kind, typing.TypeAliasType) else aliases)
+    shape = CONTAINERS.get(kind) if isinstance(kind, type) and kind is not frozendict else None
+    if shape is dict and parameters and parameters[0] not in (str, Any):
         return False
-    if kind in (list, dict, typing.Union):
-        return all(map(_names_only_json, parameters))
+    if shape in (list, dict) or kind is typing.Union or kind in aliases:
+        return all(_names_only_json(one, aliases) for one in parameters)
     return hint in (Any, *_JSON_SCALARS)
 
 
@@ -329,7 +335,8 @@ def _checked_part(hint: Any) -> Any:
     kind, parameters = origin(hint), typing.get_args(hint)
     if (meant := meaning(hint)) is not hint:
         # An alias may refer to itself, so its value is looked into only when it is needed.
-        return _read_by(Codec(meant).load) if isinstance(kind, typing.TypeAliasType) else _checked_part(meant)
+        is_alias = isinstance(kind, typing.TypeAliasType) and meant is not Any
+        return _read_by(Codec(meant).load) if is_alias else _checked_part(meant)
     if kind is typing.Annotated:
         return _with_rules(hint)
     if kind is typing.Union:

@@ -88,6 +88,9 @@ class Hints:
 
     def field(self, kind: Any, name: str) -> Hints:
         """Returns the annotation of a field of a dataclass or a model."""
+        return _cached_field(self, kind, name)
+
+    def _field(self, kind: Any, name: str) -> Hints:
         if not issubclass(kind, pydantic.BaseModel):
             return _hints_by_name((self.of_class(kind),)).get(name, NO_HINTS)
         # The annotation Page[datetime] says more than the class of a plain Page.
@@ -132,6 +135,7 @@ class Hints:
 
 
 NO_HINTS = Hints()
+_cached_field = functools.lru_cache(4_096)(Hints._field)
 
 
 @functools.lru_cache(1_024)
@@ -251,6 +255,8 @@ def alternatives(hint: Any) -> list[Any]:
 
 def meaning(hint: Any) -> Any:
     """Returns what an alias, a NewType, a qualifier or a type parameter stands for, and otherwise the annotation."""
+    if hint is object or hint is pydantic.JsonValue:
+        return Any
     named = origin(hint)
     is_only_a_note = named is typing.Annotated and not _foreign.rules_of(hint)
     if is_only_a_note or (any(named is one for one in _QUALIFIERS) and typing.get_args(hint)):

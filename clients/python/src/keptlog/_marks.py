@@ -45,7 +45,7 @@ class Mark(NamedTuple):
 
 def find(value: Any, written: Any, hints: Hints) -> Iterator[Mark]:
     """Yields the marks of a value. Without an annotation, the handler gets plain JSON, which needs none."""
-    if type(value) in _UNMARKED or not hints.classes:
+    if type(value) in _UNMARKED or not hints.classes or (type(value) is list and _are_unmarked(value)):
         return
     value, hints = unwrapped(value, hints)
     if isinstance(written, str):
@@ -62,6 +62,10 @@ def find(value: Any, written: Any, hints: Hints) -> Iterator[Mark]:
             yield Mark(f"name-zone:{zone}", (part.key,), (part.step,))
         if type(part.value) not in _UNMARKED:
             yield from (mark.within(part.key, part.step) for mark in find(part.value, written[part.key], part.hints))
+
+
+def _are_unmarked(items: list[Any]) -> bool:
+    return all(kind in _UNMARKED for kind in set(map(type, items)))
 
 
 def tree_of(marks: Iterable[Mark]) -> Tree:

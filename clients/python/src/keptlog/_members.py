@@ -31,7 +31,8 @@ type Place = tuple[str | int, ...]
 
 def add_declared(tree: Tree, value: Any, written: Any, hints: Hints) -> Tree:
     """Adds the members that the annotations declare in a value."""
-    if isinstance(written, dict | list) and hints.classes:
+    is_flat_list = type(written) is list and {dict, list}.isdisjoint(map(type, written))
+    if isinstance(written, dict | list) and hints.classes and not is_flat_list:
         value, hints = unwrapped(value, hints)
         for part in parts(value, written, hints):
             is_declared = part.step != EACH and is_read_from(value, part.place, part.key)
