@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/python.md and examples/python, as a reader follows them."""
+"""The Python of the guides and of examples/python, as a reader follows it."""
 
 import ast
+import contextlib
 import importlib.metadata
 import os
 import re
@@ -16,12 +17,11 @@ from support import APPS, PATIENCE, TOP, eventually, program, working
 
 import keptlog
 
-GUIDE = (TOP / "docs/python.md").read_text()
 EXAMPLE = TOP / "examples/python"
 
 
-def blocks(language):
-    return re.findall(rf"^```{language}\n(.*?)^```", GUIDE, re.DOTALL | re.MULTILINE)
+def blocks(page, language="python"):
+    return re.findall(rf"^```{language}\n(.*?)^```", (TOP / "docs" / page).read_text(), re.DOTALL | re.MULTILINE)
 
 
 def run(*arguments, cwd, **variables):
@@ -34,7 +34,7 @@ def run(*arguments, cwd, **variables):
 
 
 def test_the_first_job(keptlog_server, tmp_path):
-    (tmp_path / "first.py").write_text(blocks("python")[0])
+    (tmp_path / "first.py").write_text(blocks("python.md")[0])
 
     with program("-m", "keptlog", "first:sums", cwd=tmp_path):
         assert run("first.py", cwd=tmp_path).endswith(" 5\n")
@@ -59,11 +59,6 @@ def execute(code, names):
     exec(code, names)  # noqa: S102 - The code is the guide's own.
 
 
-def block_with(text):
-    (block,) = (block for block in blocks("python") if text in block)
-    return block
-
-
 @pytest.fixture
 def tasks(keptlog_server, monkeypatch):
     """The example's module `tasks`, without its pauses."""
@@ -73,19 +68,38 @@ def tasks(keptlog_server, monkeypatch):
     return module
 
 
-def test_the_recipes_for_many_jobs_and_for_schedules(tasks, capsys):
-    with working(tasks.reports):
-        execute(block_with("sent.results("), vars(tasks))
-    execute(block_with("set_schedule("), vars(tasks))
+@pytest.mark.parametrize(
+    ("page", "output"),
+    [
+        ("job-status.md", r"Report\(customer='acme', pages=3\)\ndone None"),
+        ("later.md", "skipped"),
+        ("unique-jobs.md", "scheduled"),
+        ("batches.md", r"\[Report\(customer='acme', pages=3\), Report\(customer='globex', pages=3\)\] 6"),
+        ("recurring.md", r"\('acme', datetime.datetime\("),
+        ("pacing.md", "acme"),
+    ],
+)
+def test_a_guide_for_one_task(tasks, capsys, page, output):
+    for block in blocks(page):
+        if block not in (EXAMPLE / "tasks.py").read_text():
+            with working(tasks.reports) if "timeout=" in block else contextlib.nullcontext():
+                execute(block, vars(tasks))
 
-    printed = capsys.readouterr().out
-    assert "[Report(customer='acme', pages=3), Report(customer='globex', pages=3)]" in printed
-    assert "('acme', datetime.datetime(" in printed
-    assert [schedule.name for schedule in tasks.reports.schedules()] == ["nightly"]
+    assert re.search(output, capsys.readouterr().out)
+
+
+def test_the_task_with_its_own_retries(keptlog_server, tasks, capsys):
+    execute(blocks("failed-jobs.md")[0].replace(": ...", ": raise KeyError(customer)"), vars(tasks))
+
+    job = tasks.charge.send("acme")
+    keptlog_server.drain(tasks.reports)
+
+    assert job.status().state == "dead"
+    assert "acme was not charged: KeyError" in capsys.readouterr().out
 
 
 def test_the_recipe_for_an_admin_page(keptlog_server, tasks):
-    execute(block_with("APIRouter"), recipe := {})
+    execute(blocks("admin-page.md")[0], recipe := {})
     app = fastapi.FastAPI()
     app.include_router(recipe["router"])
     browser = fastapi.testclient.TestClient(app)
@@ -100,9 +114,9 @@ def test_the_recipe_for_an_admin_page(keptlog_server, tasks):
     assert tasks.reports.counts().paused
 
 
-@pytest.mark.parametrize("file", ["tasks.py", "app.py", "test_app.py"])
-def test_the_guide_quotes_the_example(file):
-    assert (EXAMPLE / file).read_text().partition("\n")[2] in blocks("python")
+def test_the_guides_quote_the_example():
+    assert blocks("python.md")[1] in (EXAMPLE / "tasks.py").read_text()
+    assert blocks("testing-tasks.md")[0] in (EXAMPLE / "test_app.py").read_text()
 
 
 def test_the_example_passes_its_tests(keptlog_url):
@@ -111,7 +125,8 @@ def test_the_example_passes_its_tests(keptlog_url):
 
 def test_the_user_for_production_can_do_everything(api, keptlog_server, own_clients):
     token = f"kpt_{uuid.uuid4().hex}"
-    text = blocks("yaml")[0].replace(" tasks:", f" {api.stream}:").replace(" reports:", f" user-{api.stream}:")
+    text = blocks("workers.md", "yaml")[0]
+    text = text.replace(" tasks:", f" {api.stream}:").replace(" reports:", f" user-{api.stream}:")
     api.call("POST", "/definitions", {"text": text, "variables": {"REPORTS_TOKEN": token}})
     queue = keptlog.Queue("reports", client=keptlog.Client(token=token))
 

@@ -157,7 +157,7 @@ def test_the_recipe_for_sentry_reports_each_failure_once_and_with_its_own_user(k
     init = sentry_sdk.init
     monkeypatch.setattr(sentry_sdk, "init", lambda **given: init(**given | options))
     reports = keptlog.Queue("reports", max_deliveries=1)
-    guide = (TOP / "docs/python.md").read_text()
+    guide = (TOP / "docs/hooks.md").read_text()
     recipe = re.search(r"^```python\n(import logging\n\nimport sentry_sdk\n.*?)^```", guide, re.DOTALL | re.MULTILINE)[
         1
     ]

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Installs the file that npm pack makes into a copy of examples/typescript, and uses it there as docs/typescript.md does.
+// Installs the file that npm pack makes into a copy of examples/typescript, and uses it there as the guides do.
 import assert from "node:assert/strict";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,15 +9,17 @@ import { inPackage, Program } from "./support/program.js";
 
 const EXAMPLE = inPackage("../../examples/typescript");
 const read = (path: string) => readFileSync(path, "utf8");
+const DOCS = inPackage("../../docs");
+const GUIDES = readdirSync(DOCS).filter((page) => page.endsWith(".md"));
 
-/** The TypeScript of the guide and the reference, without the blocks that quote the example or a tested recipe. */
-function ownSnippets() {
+/** The TypeScript of a page, without the blocks that quote the example or a tested recipe. */
+function ownSnippets(page: string) {
   const example = [EXAMPLE, inPackage("test/recipes")].flatMap((folder) =>
     readdirSync(folder).flatMap((file) => (file.endsWith(".ts") ? read(join(folder, file)) : [])),
   );
-  const docs = ["typescript.md", "reference/typescript.md"].map((page) => read(inPackage(`../../docs/${page}`)));
-  const blocks = [...docs.join("").matchAll(/^```ts\n(.*?)^```/gms)].map(([, block = ""]) => block);
-  return blocks.filter((block) => !example.some((file) => file.includes(block)));
+  return [...read(join(DOCS, page)).matchAll(/^```ts\n(.*?)^```/gms)]
+    .map(([, code = ""], index) => ({ file: `${page.replace(/\W/g, "-")}-${index}.ts`, code }))
+    .filter(({ code }) => !example.some((file) => file.includes(code)));
 }
 
 test("the package has the server's version, and its lock file names no registry", () => {
@@ -38,7 +40,8 @@ test("the installed package", async (t) => {
   await run("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", `./${file}`);
 
   await t.test("has the types that the example and the docs need, and refuses mistakes", async () => {
-    ownSnippets().forEach((snippet, index) => writeFileSync(join(project, `snippet-${index}.ts`), snippet));
+    const snippets = [...GUIDES, "reference/typescript.md"].flatMap(ownSnippets);
+    for (const { file, code } of snippets) writeFileSync(join(project, file), code);
     const typeRoots = [inPackage("node_modules/@types")];
     const compilerOptions = { strict: true, module: "nodenext", target: "es2022", types: ["node"], typeRoots };
     const tsconfig = {
@@ -72,7 +75,7 @@ test("the installed package", async (t) => {
   });
 
   await t.test("finishes a busy job at SIGTERM, if the worker is started as the guide says", async () => {
-    const guide = read(inPackage("../../docs/typescript.md"));
+    const guide = read(join(DOCS, "typescript.md"));
     const [, command = ""] = /run it with `([^`]+) worker\.ts`/.exec(guide) ?? [];
     assert.ok(read(join(EXAMPLE, "package.json")).includes(`"worker": "${command} worker.ts"`));
     assert.equal(command, "node");
@@ -98,5 +101,13 @@ test("the installed package", async (t) => {
     await shows(long, /skipped/);
     await worker.printed(/Told <b> that the report is ready/);
     assert.deepEqual([(await order("pages=1")).status, (await fetch(`${url}/jobs/7`)).status], [400, 404]);
+  });
+
+  await t.test("runs the programs of the guides, beside the example's worker", async () => {
+    const programs = GUIDES.flatMap(ownSnippets).map(({ file }) => run(process.execPath, file));
+    const output = (await Promise.all(programs)).join("");
+    assert.match(output, /^done undefined$/m);
+    assert.match(output, /^scheduled$/m);
+    assert.match(output, /{ customer: 'globex', pages: 3 }\s*] 6$/m);
   });
 });

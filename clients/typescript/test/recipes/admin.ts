@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// docs/typescript.md quotes this recipe.
+// docs/admin-page.md quotes this recipe.
 import type { Queue } from "keptlog";
 
 export const adminOf = (queue: Queue) => ({

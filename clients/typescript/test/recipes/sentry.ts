@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// docs/typescript.md quotes this recipe.
+// docs/hooks.md quotes this recipe.
 import * as Sentry from "@sentry/node";
 import { type AroundHook, Snooze } from "keptlog";
 
