@@ -254,6 +254,26 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} is at a limit, is stopped by damage, or cannot move its dead letters"
           description: "The hindrance in GET of the group says which, and which group has the most memory. Retry or skip that group's jobs, or give the server a larger heap (docs/reference/groups.md, Limits)."
+      - alert: KeptlogTaskFailing
+        expr: >-
+          sum by (job, stream, topic, group, task) (increase(keptlog_task_failed_tries_total[15m]))
+          / sum by (job, stream, topic, group, task) (increase(keptlog_task_failed_tries_total[15m]) + increase(keptlog_task_done_jobs_total[15m])) > 0.5
+          and sum by (job, stream, topic, group, task) (increase(keptlog_task_failed_tries_total[15m])) >= 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the tries of task {{ $labels.task }} fail in group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }}"
+          description: "The queue's board and 'keptlog group tasks --task' show the commonest reasons. Pause the group if its jobs would use up their tries before you can remove the cause (docs/failed-jobs.md)."
+      - alert: KeptlogTaskSlower
+        expr: >-
+          sum by (job, stream, topic, group, task) (increase(keptlog_task_run_seconds_sum[30m])) / sum by (job, stream, topic, group, task) (increase(keptlog_task_run_seconds_count[30m])) > 1
+          > 3 * sum by (job, stream, topic, group, task) (increase(keptlog_task_run_seconds_sum[6h] offset 30m)) / sum by (job, stream, topic, group, task) (increase(keptlog_task_run_seconds_count[6h] offset 30m))
+          and sum by (job, stream, topic, group, task) (increase(keptlog_task_run_seconds_count[30m])) >= 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: task {{ $labels.task }} in group {{ $labels.group }} on {{ $labels.stream }}/{{ $labels.topic }} now takes {{ $value | humanizeDuration }}, more than three times as long as before"
+          description: "Look at what the task calls, and at your last deployment. The queue's board shows its running jobs and the last hour (docs/monitoring.md)."
       - alert: KeptlogSubscriptionBroken
         expr: max by (job) (keptlog_attention{reason="subscription_broken"})
         for: 5m

@@ -283,6 +283,38 @@ tests:
       - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="KeptlogGroupHindered", group="billing"}', value: 1}]
+  - name: KeptlogTaskFailing
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_task_done_jobs_total{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="ocr"}', values: '0+10x20 200x40'}
+      - {series: 'keptlog_task_failed_tries_total{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="ocr"}', values: '0+1x20 30+10x40'}
+      # This task fails on one broker only, and the next one has too few tries.
+      - {series: 'keptlog_task_done_jobs_total{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="mail"}', values: '0x60'}
+      - {series: 'keptlog_task_failed_tries_total{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="mail"}', values: '0+1x60'}
+      - {series: 'keptlog_task_done_jobs_total{job="keptlog", instance="broker-2", stream="shop", topic="orders", group="billing", task="mail"}', values: '0+100x60'}
+      - {series: 'keptlog_task_failed_tries_total{job="keptlog", instance="broker-2", stream="shop", topic="orders", group="billing", task="mail"}', values: '0x60'}
+      - {series: 'keptlog_task_done_jobs_total{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="report"}', values: '0x60'}
+      - {series: 'keptlog_task_failed_tries_total{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="report"}', values: '0x40 2x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, task) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogTaskFailing", task="ocr"}', value: 1}]
+  - name: KeptlogTaskSlower
+    interval: 1m
+    input_series:
+      - {series: 'keptlog_task_run_seconds_count{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="ocr"}', values: '0+10x60'}
+      - {series: 'keptlog_task_run_seconds_sum{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="ocr"}', values: '0+20x20 600+200x40'}
+      # This task is slower too, but still quick, and the next one has always been slow.
+      - {series: 'keptlog_task_run_seconds_count{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="mail"}', values: '0+100x60'}
+      - {series: 'keptlog_task_run_seconds_sum{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="mail"}', values: '0+1x20 30+10x40'}
+      - {series: 'keptlog_task_run_seconds_count{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="report"}', values: '0+1x60'}
+      - {series: 'keptlog_task_run_seconds_sum{job="keptlog", instance="broker-1", stream="shop", topic="orders", group="billing", task="report"}', values: '0+600x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m}
+      - expr: count by (alertname, task) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="KeptlogTaskSlower", task="ocr"}', value: 1}]
   - name: KeptlogConsumerHoldsBackRetention
     interval: 1m
     input_series:

@@ -7,6 +7,7 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PeriodicTask;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Ending;
+import io.keptlog.domain.claims.TaskEvent;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
@@ -33,6 +34,7 @@ public final class ClaimCoordinator implements AutoCloseable {
     private final ClaimMemory memory;
     private final JobTimer timer;
     private final Ending.Listener endings;
+    private final TaskCounter.Shared figures;
     private final RepeatedCalls repeats = new RepeatedCalls();
     private final Map<Key, PartitionClaims> groups = new ConcurrentHashMap<>();
     private final Set<PartitionClaims> ticking = ConcurrentHashMap.newKeySet();
@@ -40,10 +42,15 @@ public final class ClaimCoordinator implements AutoCloseable {
     private volatile boolean closed;
 
     public ClaimCoordinator(ClaimEnvironment environment) {
-        this(environment, JobTimer.Listener.NONE, Ending.Listener.NONE);
+        this(environment, JobTimer.Listener.NONE, Ending.Listener.NONE, TaskEvent.Listener.NONE);
     }
 
-    public ClaimCoordinator(ClaimEnvironment environment, JobTimer.Listener durations, Ending.Listener endings) {
+    public ClaimCoordinator(
+            ClaimEnvironment environment,
+            JobTimer.Listener durations,
+            Ending.Listener endings,
+            TaskEvent.Listener tasks) {
+        this.figures = new TaskCounter.Shared(new TaskCache(environment.memoryBytes()), tasks);
         this.endings = endings;
         this.timer = new JobTimer(environment.clock(), durations);
         this.environment = environment;
@@ -69,7 +76,8 @@ public final class ClaimCoordinator implements AutoCloseable {
                 claims = replace(
                         key,
                         claims,
-                        new PartitionClaims(log, records, groupId, environment, memory, timer, endings, repeats),
+                        new PartitionClaims(
+                                log, records, groupId, environment, memory, timer, endings, repeats, figures),
                         deadline);
             }
             if (closed) {

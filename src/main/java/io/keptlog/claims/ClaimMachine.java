@@ -149,6 +149,7 @@ final class ClaimMachine {
         ends.history.setMemoryShort(shortOfMemory);
         intake.advance(time, current, shortOfMemory, setByMillis < -CLOCK_SET_MILLIS);
         if (window.nextDueMillis() <= now.wallMillis()) {
+            window.forEachExpiredReceive(now.wallMillis(), changes.events::leaseExpired);
             changes.make(new Change.Due(now.wallMillis()));
             transitions.skipStoppedCancelled();
         }
@@ -223,7 +224,9 @@ final class ClaimMachine {
             transitions.apply(
                     jobs, job -> waiting(job).uncounted().comingAlone().because(Reason.LEASE_EXPIRED));
         } else {
-            transitions.countFailed(transitions.notCancelled(jobs).size());
+            List<Job> failed = transitions.notCancelled(jobs);
+            failed.forEach(changes.events::leaseExpired);
+            transitions.countFailed(failed.size());
             transitions.apply(
                     jobs,
                     job -> job.deliveries >= options.maxDeliveries()
@@ -381,6 +384,7 @@ final class ClaimMachine {
     /** Makes picked jobs run under the claim with this token. The same step must then {@link #open} that claim. */
     void lease(List<Job> jobs, long token) {
         Mark mark = Mark.of((int) token);
+        changes.events.delivered(jobs);
         transitions.apply(jobs, job -> DeliveryState.claimed(job, mark));
     }
 
@@ -494,6 +498,7 @@ final class ClaimMachine {
             @Nullable Worker worker,
             List<JobValue> results,
             ResultLoss.@Nullable Cause notKept) {
+        jobs.forEach(changes.events::done);
         decisions.removeCopiesOf(jobs);
         ends.done(OffsetRanges.of(jobs), worker, results, notKept);
         transitions.resetConsecutiveDead();
@@ -586,9 +591,10 @@ final class ClaimMachine {
         List<Job> comingAgain = goingOn.stream()
                 .filter(job -> options.blocks() || target.apply(job).phase() != Phase.DEAD)
                 .toList();
-        long failed = goingOn.stream()
+        List<Job> failed = goingOn.stream()
                 .filter(job -> how.apply(job).outcome().isFailure() && !job.failedForGood)
-                .count();
+                .toList();
+        failed.forEach(job -> changes.events.failed(job, how.apply(job).reason()));
         OffsetRanges awaitingHooks = OffsetRanges.of(goingOn.stream()
                 .filter(job -> !job.failedForGood && isLastTry(job, how.apply(job)) && hasHook(how.apply(job))));
         transitions.markBegun(goingOn.stream()
@@ -596,7 +602,7 @@ final class ClaimMachine {
                 .toList());
         transitions.apply(jobs, target);
         transitions.markFailedForGood(awaitingHooks);
-        transitions.countFailed((int) failed);
+        transitions.countFailed(failed.size());
         transitions.returnSuccessors(claim, jobs, comingAgain);
     }
 

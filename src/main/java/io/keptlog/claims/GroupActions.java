@@ -11,12 +11,14 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.StartOffset;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.carry.CarryLog;
 import io.keptlog.storage.results.ResultLog;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -87,6 +89,14 @@ public interface GroupActions {
      * @param offsets in ascending order
      */
     Map<Long, JobLabel> labels(PartitionLog log, long[] offsets);
+
+    /**
+     * Reads the messages of these jobs from the log or the carry log, and leaves out those that are gone.
+     *
+     * @param offsets in ascending order
+     * @param visitor gets each message, which is valid only during that call, and its job's offset
+     */
+    void read(PartitionLog log, long[] offsets, ObjLongConsumer<RecordReader> visitor);
 
     void pause(TopicEntry topic, GroupEntry group, String reason);
 }

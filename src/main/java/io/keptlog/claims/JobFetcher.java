@@ -54,12 +54,14 @@ final class JobFetcher {
     private final GroupPartition partition;
     private final Supplier<GroupActions> actions;
     private final PayloadCheck payloads;
+    private final TaskCounter tasks;
     /** The error text of the last read if that read failed because the log is damaged, and otherwise null. */
     private @Nullable String damage;
 
     private long damagedOffset;
 
-    JobFetcher(GroupPartition partition, Supplier<GroupActions> actions) {
+    JobFetcher(GroupPartition partition, Supplier<GroupActions> actions, TaskCounter tasks) {
+        this.tasks = tasks;
         this.partition = partition;
         this.log = partition.log();
         this.actions = actions;
@@ -316,6 +318,7 @@ final class JobFetcher {
         private final LongStream.Builder forOtherGroups = LongStream.builder();
         private final LongStream.Builder expired = LongStream.builder();
         private final LongStream.Builder gaveWay = LongStream.builder();
+        private final TaskCache.Cursor taskCache = tasks.cursor();
         private long next;
 
         Found(ClaimMachine machine, long fromOffset) {
@@ -392,6 +395,7 @@ final class JobFetcher {
             } else {
                 job.batch = options.isLast() ? Batch.ofSize(options.batchJobs()) : null;
                 jobs.add(job);
+                taskCache.remember(job.offset, message);
             }
         }
     }

@@ -84,8 +84,15 @@ public final class JobTimer {
     /** Returns the Unix time of the claim or receive with this mark, or null if it is not being timed. */
     @Nullable
     Long startedMillis(PartitionSpec partition, int groupId, Mark mark) {
+        Now time = started(partition, groupId, mark);
+        return time == null ? null : Long.valueOf(time.wallMillis());
+    }
+
+    /** Like {@link #startedMillis}, but on both clocks. */
+    @Nullable
+    Now started(PartitionSpec partition, int groupId, Mark mark) {
         Begun begun = grants.get(new Key(partition.incarnation(), groupId, mark.stored()));
-        return begun == null ? null : Long.valueOf(begun.time.wallMillis());
+        return begun == null ? null : begun.time;
     }
 
     private void end(PartitionSpec partition, int groupId, int mark, int jobs, Listener told) {

@@ -93,8 +93,13 @@ final class JobTransitions {
     /** Moves the jobs to their targets. A cancelled job is running, and must never run again, so it ends as skipped instead. */
     void apply(List<Job> jobs, Function<Job, DeliveryState> target) {
         List<Job> goingOn = notCancelled(jobs);
-        List<Transition> transitions =
-                ClaimState.transitions(goingOn, job -> legal(job, keepingFailure(job, target.apply(job))));
+        List<Transition> transitions = ClaimState.transitions(goingOn, job -> {
+            DeliveryState next = legal(job, keepingFailure(job, target.apply(job)));
+            if (next.phase() == Phase.DEAD) {
+                changes.events.died(job);
+            }
+            return next;
+        });
         if (goingOn.size() < jobs.size()) {
             ends.end(OffsetRanges.of(jobs.stream().filter(this::isCancelled)), JobEnds.Cause.SKIPPED);
         }

@@ -51,17 +51,19 @@ final class PartitionClaims {
             ClaimMemory memory,
             JobTimer timer,
             Ending.Listener endings,
-            RepeatedCalls repeats) {
+            RepeatedCalls repeats,
+            TaskCounter.Shared figures) {
         this.partition = new GroupPartition(log, groupId, environment.catalog());
         this.records = records;
         this.environment = environment;
-        var fetcher = new JobFetcher(partition, environment.actions());
+        var tasks = new TaskCounter(partition, environment, timer, figures);
+        var fetcher = new JobFetcher(partition, environment.actions(), tasks);
         var picker = new JobPicker(
                 partition,
                 fetcher,
                 new Lookahead(partition, fetcher, memory, environment.writeTimeout()),
                 new NamedPicks(partition, fetcher, memory));
-        this.executor = new StepExecutor(partition, records, environment, memory, endings);
+        this.executor = new StepExecutor(partition, records, environment, memory, endings, tasks);
         this.polls = new LongPolls(log, executor, picker, environment);
         this.copies = new DeadLetterCopies(partition, executor, environment);
         this.deadLetters = new DeadLetterMover(partition, executor, polls, copies, environment);

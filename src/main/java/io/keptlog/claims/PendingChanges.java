@@ -12,6 +12,9 @@ final class PendingChanges {
     private static final int CHANGE_BYTES = 64;
     private static final int DERIVED_MAX_BYTES = 256 << 10;
 
+    /** What the changes mean for the figures of the jobs' tasks. */
+    final JobEvents events = new JobEvents();
+
     private final ClaimState state;
     private final List<Change> kept = new ArrayList<>();
     private long derivedBytes;

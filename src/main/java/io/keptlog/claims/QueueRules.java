@@ -118,6 +118,7 @@ final class QueueRules {
         // An SQS reply cannot report gaps in the log, so they are kept for the next claim. The missing messages are
         // logged and counted as lost in any case.
         Grant grant = JobTransitions.grant(mark.stored(), call.leaseMillis(), jobs, List.of(), false, List.of());
+        changes.events.delivered(jobs);
         jobs.stream()
                 .collect(Collectors.groupingBy(job -> job.deliveries + 1))
                 .forEach((deliveries, alike) -> changes.make(new Change.Leased(
@@ -141,6 +142,7 @@ final class QueueRules {
                 .distinct()
                 .toArray();
         if (offsets.length > 0) {
+            Arrays.stream(offsets).forEach(offset -> changes.events.done(Objects.requireNonNull(window.get(offset))));
             ends.done(OffsetRanges.of(offsets), call.worker(), List.of(), null);
             transitions.resetConsecutiveDead();
         }

@@ -13,6 +13,7 @@ import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.storage.ClaimLog;
 import io.keptlog.storage.Format;
 import io.keptlog.storage.carry.CarryLog;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
@@ -67,6 +68,7 @@ final class StepExecutor {
     private final ClaimMemory memory;
     private final ClaimMemory.Owner owner;
     private final Ending.Listener endings;
+    private final TaskCounter tasks;
 
     // The lock guards the fields loaded, chargedBytes and chargedKeyBytes.
     private final ReentrantLock lock = new ReentrantLock();
@@ -88,12 +90,14 @@ final class StepExecutor {
             ClaimLog records,
             ClaimEnvironment environment,
             ClaimMemory memory,
-            Ending.Listener endings) {
+            Ending.Listener endings,
+            TaskCounter tasks) {
         this.partition = partition;
         this.records = records;
         this.environment = environment;
         this.memory = memory;
         this.endings = endings;
+        this.tasks = tasks;
         this.owner = partition.memoryOwner();
     }
 
@@ -115,6 +119,7 @@ final class StepExecutor {
         if (!deadline.tryLock(lock)) {
             throw busy();
         }
+        TaskCounter.Stored stored = null;
         try {
             do {
                 if (unloaded) {
@@ -124,6 +129,7 @@ final class StepExecutor {
                 Now now = environment.clock().get();
                 PersistentMachine current = load(caller, group, now);
                 long deadLetters = current.machine.state().counts().deadLetters();
+                List<JobEvents.Event> events = current.machine.changes.events.begin();
                 T result;
                 try {
                     current.machine.state().window.lines.allowKeyBytes(chargedKeyBytes + memory.roomForKeys(owner));
@@ -141,13 +147,18 @@ final class StepExecutor {
                 } catch (KeptlogException refusal) {
                     // The call is refused, but the step may have ended expired leases or found lost messages, and that
                     // must be stored.
-                    store(current, false, now, deadline);
+                    if (store(current, false, now, deadline)) {
+                        stored = new TaskCounter.Stored(events, group, now);
+                    }
                     throw refusal;
                 } catch (RuntimeException | Error e) {
                     loaded = null;
                     throw e;
+                } finally {
+                    current.machine.changes.events.end();
                 }
                 if (store(current, caller == Caller.CLAIMER, now, deadline)) {
+                    stored = new TaskCounter.Stored(events, group, now);
                     if (current.machine.state().counts().deadLetters() != deadLetters) {
                         endWatch.wakeAll();
                     }
@@ -158,6 +169,9 @@ final class StepExecutor {
         } finally {
             publish();
             lock.unlock();
+            if (stored != null) {
+                tasks.count(stored);
+            }
         }
     }
 

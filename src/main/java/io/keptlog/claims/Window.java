@@ -435,6 +435,19 @@ final class Window {
         return expiredLeases;
     }
 
+    /** Shows the visitor each job whose SQS lease {@link #wake} would end. */
+    void forEachExpiredReceive(long wallMillis, Consumer<Job> visitor) {
+        if (count(JobCategory.RECEIVED) == 0) {
+            return;
+        }
+        for (long page : pages.pagesDueBy(wallMillis)) {
+            for (long offset :
+                    pages.offsetsOnPage(page, job -> job.phase == Phase.RECEIVED && job.dueMillis <= wallMillis)) {
+                visitor.accept(require(offset));
+            }
+        }
+    }
+
     /**
      * Moves the ends of all back-offs and SQS leases by this amount. Call it after the wall clock was set, so that they
      * keep their length.

@@ -9,6 +9,7 @@ import io.keptlog.claims.JobTimer;
 import io.keptlog.claims.Now;
 import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.claims.Ending;
+import io.keptlog.domain.claims.TaskEvent;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.lifecycle.Stage;
@@ -81,6 +82,7 @@ class ClaimsConfiguration {
             BootId boot,
             JobTimer.Listener durations,
             Ending.Listener endings,
+            TaskEvent.Listener tasks,
             InstantSource clock,
             KeptlogProperties properties) {
         return new ClaimCoordinator(
@@ -94,6 +96,7 @@ class ClaimsConfiguration {
                         properties.heap().bytes(HeapBudget.Share.CLAIMS),
                         properties.writeTimeout()),
                 durations,
-                endings);
+                endings,
+                tasks);
     }
 }

@@ -12,8 +12,11 @@ import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.lifecycle.BackgroundWork;
 import io.keptlog.metrics.AttentionGauge;
 import io.keptlog.metrics.JobDurations;
+import io.keptlog.metrics.TaskMeters;
 import io.keptlog.metrics.UsageMeters;
 import io.keptlog.service.OpenLogs;
+import io.keptlog.service.figures.TaskFigures;
+import io.keptlog.service.figures.TaskRegistry;
 import io.keptlog.service.groups.Backlogs;
 import io.keptlog.service.groups.ClaimService;
 import io.keptlog.service.groups.DeadLetterService;
@@ -53,6 +56,7 @@ import org.springframework.context.annotation.Import;
     GroupStarts.class,
     Backlogs.class,
     UsageSurvey.class,
+    TaskFigures.class,
     ServerAttention.class,
     AttentionGauge.class,
     UserAttention.class,
@@ -130,6 +134,21 @@ class GroupsConfiguration {
                 durations.record(stream.name(), topic.name(), group.name(), millis);
             }
         };
+    }
+
+    @Bean
+    TaskRegistry taskRegistry(
+            Catalog catalog, MeterRegistry registry, InstantSource clock, KeptlogProperties properties) {
+        return new TaskRegistry(
+                catalog::state,
+                (stream, topic, group, task) -> new TaskMeters(registry, stream, topic, group, task),
+                clock,
+                properties.heap().heapBytes());
+    }
+
+    @Bean
+    BackgroundWork taskGauges(TaskFigures figures) {
+        return BackgroundWork.refreshing("task-gauges", figures::cleanUp);
     }
 
     @Bean

@@ -11,6 +11,7 @@ public record Usage(List<Topic> topics, List<Consumer> consumers) {
     /**
      * @param name of the group or the consumer, or else the consumer's number
      * @param done jobs since the previous count, like {@code failed}
+     * @param runnable the waiting jobs of a group that a further worker could get now
      * @param workers of the group in the whole cluster
      */
     public record Consumer(
@@ -22,6 +23,7 @@ public record Usage(List<Topic> topics, List<Consumer> consumers) {
             Lag lag,
             long done,
             long failed,
+            long runnable,
             int workers,
             List<Finding> findings) {}
 }

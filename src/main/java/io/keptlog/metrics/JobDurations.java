@@ -15,7 +15,7 @@ import java.util.stream.LongStream;
 /** A histogram of the durations of jobs for each group, from its first finished job on. Thread-safe. */
 public final class JobDurations {
     private static final int GROUPS_MAX = 1_000;
-    private static final Duration[] BUCKETS = LongStream.of(
+    static final Duration[] BUCKETS = LongStream.of(
                     10, 30, 100, 300, 1_000, 3_000, 10_000, 30_000, 120_000, 600_000, 3_600_000)
             .mapToObj(Duration::ofMillis)
             .toArray(Duration[]::new);

@@ -259,6 +259,13 @@ public final class UsageMeters {
                         value,
                         one -> one.lag().dueRetries()),
                 gauge(
+                        "keptlog.group.runnable.messages",
+                        null,
+                        "Ready jobs and due retries that wait for a worker, and neither for a limit nor for the end of a pause",
+                        tags,
+                        value,
+                        Usage.Consumer::runnable),
+                gauge(
                         "keptlog.group.ready.age",
                         "seconds",
                         "How long the oldest ready job or due retry has waited for a worker",

@@ -20,6 +20,7 @@ import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Decided;
+import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
 import io.keptlog.domain.claims.JobChoice;
@@ -31,12 +32,15 @@ import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.Progress.DeadLetter;
 import io.keptlog.domain.claims.Settled;
 import io.keptlog.domain.claims.StartOffset;
+import io.keptlog.domain.claims.TaskEvent;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.JobOptions;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice;
 import io.keptlog.domain.message.Slice.Gap;
+import io.keptlog.domain.message.TaskName;
 import io.keptlog.durability.DurabilityStrategy.DurabilityStrategies;
 import io.keptlog.durability.DurabilityStrategy.PersistedStrategy;
 import io.keptlog.durability.DurabilityStrategy.ReplicatedStrategy;
@@ -65,6 +69,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
@@ -96,6 +101,11 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
     /** The offsets that each recovery report names. */
     final List<Range<Long>> reports = new ArrayList<>();
 
+    final List<TaskEvent> taskEvents = Collections.synchronizedList(new ArrayList<>());
+    /** The task of the next messages; null for none. */
+    String task;
+
+    int messagesReadAgain;
     boolean reportsUnreadable;
     PartitionLog log;
     FileOffsetStore offsets;
@@ -143,7 +153,11 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         offsets = new SmallJournals(Thread.ofVirtual().factory(), InstantSource.system())
                 .offsets(data, messages.reports, 3_600_000);
         offsets.clamp(spec, log.status().firstOffset(), log.status().endOffset());
-        coordinator = new ClaimCoordinator(environment());
+        coordinator = new ClaimCoordinator(
+                environment(),
+                JobTimer.Listener.NONE,
+                Ending.Listener.NONE,
+                (topic, group, partitionId, events) -> taskEvents.addAll(events));
     }
 
     ClaimEnvironment environment() {
@@ -254,7 +268,7 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         try (var batch = new BatchBuilder(POOL, 1024)) {
             for (int i = 0; i < newKeys.size(); i++) {
                 String key = newKeys.get(i);
-                batch.attributes(EventAttributes.NONE
+                batch.attributes(new EventAttributes(null, null, task == null ? List.of() : List.of(TaskName.header(task)))
                         .withKey(key == null ? null : key.getBytes(UTF_8))
                         .withDeliverAt(newTimes.get(i))
                         .withJobOptions(i == newKeys.size() - 1 ? ofLast : JobOptions.NONE));
@@ -458,6 +472,20 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
             }
         }
         return gaps;
+    }
+
+    @Override
+    public void read(PartitionLog partition, long[] offsets, ObjLongConsumer<RecordReader> visitor) {
+        messagesReadAgain += offsets.length;
+        for (long offset : offsets) {
+            try (Slice slice = partition.read(offset, 1, 1, Durability.Visibility.TOPIC)) {
+                for (Slice.RecordRun run : slice.runs()) {
+                    for (var message = new RecordReader(run); message.next(); ) {
+                        visitor.accept(message, message.offset());
+                    }
+                }
+            }
+        }
     }
 
     @Override

@@ -19,6 +19,7 @@ import io.keptlog.domain.claims.ClaimCall.Decide.Action;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.domain.claims.TaskEvent;
 import io.keptlog.storage.ClaimLog;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -193,7 +194,8 @@ class DisturbedJobsTest {
                 memory,
                 new JobTimer(node.environment().clock(), JobTimer.Listener.NONE),
                 Ending.Listener.NONE,
-                new RepeatedCalls());
+                new RepeatedCalls(),
+                new TaskCounter.Shared(new TaskCache(0), TaskEvent.Listener.NONE));
         var deadline = Deadline.inMillis(60_000);
         var claim = new ClaimCall.Claim(USER, 1_000, Long.MAX_VALUE, LEASE);
         small.call(claim, deadline);

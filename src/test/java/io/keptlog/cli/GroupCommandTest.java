@@ -62,6 +62,19 @@ class GroupCommandTest {
     }
 
     @Test
+    void showsTheFiguresOfEachTaskAndTheReasonsOfOne() {
+        assertThat(done("tasks", "")).startsWith("No job of such a task has run since ");
+        group.fillWith("task=ocr", 2).rejectNext();
+        group.say(group.claim(""), "ack", "").expect(200);
+
+        assertThat(done("tasks", ""))
+                .containsPattern("ocr +1 +1 +1 .* 50\\.0% ")
+                .contains("Counted since ")
+                .doesNotContain("REASON");
+        assertThat(done("tasks", "--task ocr")).containsPattern("1 +0/0 +no such customer");
+    }
+
+    @Test
     void showsWhatBlocksAndRetriesOrSkipsIt() {
         group.fill("a%1B%0A", "a%1B%0A", "a%1B%0A").rejectNext();
         group.claim("").expect(204);

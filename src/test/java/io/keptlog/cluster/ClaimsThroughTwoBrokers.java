@@ -8,6 +8,7 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
+import java.util.List;
 import java.util.stream.DoubleStream;
 import java.util.stream.Stream;
 
@@ -28,6 +29,29 @@ final class ClaimsThroughTwoBrokers {
         second.delete("/streams/work/queues/mails").expect(204);
     }
 
+    private static void checkTaskFigures(Client first, Client second) {
+        first.createTopic("work", "tasks", 4, "replicated");
+        WorkGroup group = WorkGroup.create(first, Client.topic("work", "tasks"), "");
+        for (int partition = 0; partition < 4; partition++) {
+            group.fillWith("task=ocr&partition_id=" + partition, 2);
+            Reply claim = group.claim("max_messages=2&wait=60s&partition_id=" + partition);
+            group.as(second)
+                    .say(claim, "release", "{'outcome': 'reject', 'offsets': [0], 'reason': 'torn'}")
+                    .expect(200);
+            group.say(claim, "ack", "").expect(200);
+        }
+        for (Client broker : List.of(first, second)) {
+            await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> {
+                Reply ocr = broker.get(group.path() + "/tasks?task=ocr&steps=true")
+                        .has("/complete", true)
+                        .has("/tasks/0/done", 4)
+                        .has("/tasks/0/recent/died", 4)
+                        .has("/tasks/0/reasons/0/count", 4);
+                assertThat(ocr.at("/tasks/0").propertyNames()).contains("wait", "run", "steps");
+            });
+        }
+    }
+
     static void check(Client first, Client second) {
         first.createStream("work");
         first.createTopic("work", "jobs", 2, "persisted");
@@ -36,6 +60,7 @@ final class ClaimsThroughTwoBrokers {
         WorkGroup one = WorkGroup.create(first, topic, "'dead_letter_topic': 'dead'");
         WorkGroup other = one.as(second);
         checkDeclarations(first, second);
+        checkTaskFigures(first, second);
         first.produce(topic, 0, "a", "b", "c");
         first.produce(topic, 1, "d");
 

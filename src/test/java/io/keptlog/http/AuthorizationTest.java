@@ -67,6 +67,7 @@ class AuthorizationTest {
                 "GET " + topic + "/consumer-groups",
                 "GET " + topic + "/consumer-groups/0",
                 "GET " + topic + "/consumer-groups/0/rates",
+                "GET " + topic + "/consumer-groups/0/tasks",
                 "POST " + stream + "/sns-topics/news/publish {'message': 'x'}",
                 "DELETE " + topic + "/consumer-groups/0",
                 "PUT " + topic + "/consumer-offsets {'offset': 0}",

@@ -53,7 +53,7 @@ class JobPermissionsTest {
         Client user = userOn(group.topic(), permissions);
         WorkGroup reader = group.as(user);
 
-        for (String read : List.of("", "/jobs", "/jobs/0/1", "/jobs/0/0/failures", "/workers", "/rates")) {
+        for (String read : List.of("", "/jobs", "/jobs/0/1", "/jobs/0/0/failures", "/workers", "/rates", "/tasks")) {
             user.get(group.path() + read).expect(200);
         }
         for (String read : List.of("/messages", "/events", "/schedules")) {
@@ -109,7 +109,7 @@ class JobPermissionsTest {
         Client user = userOn(group.topic(), permissions);
         WorkGroup operator = group.as(user);
 
-        for (String read : List.of("", "/jobs", "/jobs/0/1", "/workers", "/rates")) {
+        for (String read : List.of("", "/jobs", "/jobs/0/1", "/workers", "/rates", "/tasks")) {
             user.get(group.path() + read).expect(200);
         }
         operator.claim("").refused(403);

@@ -47,7 +47,7 @@ class MetricsTest {
     @BeforeEach
     void awaitGauges() {
         topic = root.newTopic(1);
-        WorkGroup group = WorkGroup.create(root, topic, "").fill("job");
+        WorkGroup group = WorkGroup.create(root, topic, "").fillWith("task=ocr", 1);
         group.say(group.claim(""), "ack", "").expect(200);
         group.set("'paused': true").expect(204);
         String stream = Client.streamOf(topic);

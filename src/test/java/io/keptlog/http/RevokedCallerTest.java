@@ -75,7 +75,7 @@ class RevokedCallerTest {
             getAttention getClient getClusterMetadata getClusterStatus getConsumerOffset getGroupRates getJobBound
             getMetrics getPersistence getQueue getReplication getSchedule getServerDurability getSnsTopic getStats
             getStatsHistory getStream getTopic getUser listAccessKeys listBookies listClients listConsumers listInboxes
-            listJobFailures
+            getGroupTasks listJobFailures
             listMoveTasks listOptions listOwnedPartitions listPartitionOwners listPersonalAccessTokens listQueues
             listRecoveryReports listSignInIssuers listSnsTopics listStreams listTopics listUserAccessKeys listUserTokens
             listUsers listWorkers listZooKeeperServers login loginWithPersonalAccessToken logout pauseSchedule ping

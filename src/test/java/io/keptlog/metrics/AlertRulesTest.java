@@ -112,14 +112,18 @@ class AlertRulesTest {
     }
 
     @Test
-    void theAutoscalerCountsDueRetriesAndWhilePausedOnlyRunningJobs(@TempDir Path directory) throws IOException {
+    void theAutoscalerLeavesOutJobsThatWaitForALimitButKeepsAPodWhileJobsFinish(@TempDir Path directory) throws IOException {
         String example = Files.readString(Path.of(GUIDE)).split("```(yaml)?", -1)[1];
         String query = JSON.valueToTree(new Yaml().<Object>load(example))
                 .at("/spec/triggers/0/metadata/query")
                 .asString();
         var series = new ArrayList<Map<String, String>>();
         for (String group : List.of("mailer", "other")) {
-            Map.of("ready_messages", "50 0 50", "due_retries", "1 1 1", "running_messages", "4 0 2", "paused", "0 0 1")
+            Map.of(
+                            "ready_messages", "50 50 50 50 50",
+                            "runnable_messages", "50 0 0 0 0",
+                            "running_messages", "4 2 0 0 0",
+                            "done_messages_total", "0 0 9 9 9")
                     .forEach((name, values) -> series.add(Map.of(
                             "series",
                             "keptlog_group_%s{stream='office', topic='invoices', group='%s'}".formatted(name, group),
@@ -127,7 +131,7 @@ class AlertRulesTest {
                             values)));
         }
         var expected = new ArrayList<Map<String, Object>>();
-        Map.of("0m", 55, "1m", 1, "2m", 2)
+        Map.of("0m", 54, "1m", 2, "2m", 1, "4m", 0)
                 .forEach((time, jobs) -> expected.add(Map.of(
                         "expr",
                         query,

@@ -27,7 +27,7 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Manages consumer groups, and shows their lag and what holds them up.",
         footer = ServerCommand.EXIT_CODES,
         synopsisSubcommandLabel =
-                "(list | show | create | update | pause | resume | reset | jobs | named | retry | skip | cancel | clear-lost | delete)",
+                "(list | show | create | update | pause | resume | reset | tasks | jobs | named | retry | skip | cancel | clear-lost | delete)",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
@@ -36,6 +36,7 @@ import tools.jackson.databind.node.ObjectNode;
             GroupCommand.Pause.class,
             GroupCommand.Resume.class,
             GroupCommand.Reset.class,
+            TasksCommand.class,
             JobCommands.Jobs.class,
             GroupCommand.Named.class,
             JobCommands.RetryJobs.class,

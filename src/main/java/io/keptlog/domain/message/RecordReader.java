@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.message;
 
+import com.google.common.base.Ascii;
 import com.google.common.primitives.Bytes;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -8,6 +9,7 @@ import io.keptlog.domain.message.MessageBatch.LittleEndian;
 import io.keptlog.domain.message.Slice.RecordRun;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -174,6 +176,37 @@ public final class RecordReader {
             throw damaged();
         }
         return options;
+    }
+
+    /**
+     * Returns the value of the first event header with this name, or null if there is none. It copies nothing, so the
+     * value is valid only while the slice is open.
+     *
+     * @param name in lower case. The case of the stored name does not matter
+     */
+    @Nullable
+    ByteBuffer header(byte[] name) {
+        boolean found = false;
+        for (long at = next - attributesLength; next - at >= RecordLayout.ATTRIBUTE_PREFIX_BYTES; ) {
+            int type = records.get(ValueLayout.JAVA_BYTE, at);
+            int length = valueLength(at, type);
+            at += RecordLayout.ATTRIBUTE_PREFIX_BYTES;
+            if (found) {
+                return records.asSlice(at, length).asByteBuffer();
+            }
+            found = type == RecordLayout.ATTRIBUTE_HEADER_NAME && length == name.length && spells(at, name);
+            at += length;
+        }
+        return null;
+    }
+
+    private boolean spells(long at, byte[] lowerCase) {
+        for (int i = 0; i < lowerCase.length; i++) {
+            if (Ascii.toLowerCase((char) records.get(ValueLayout.JAVA_BYTE, at + i)) != lowerCase[i]) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** Returns the position of the attribute that only the server writes, if the message has one. */

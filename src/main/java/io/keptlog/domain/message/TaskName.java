@@ -5,16 +5,18 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.base.Utf8;
-import com.google.common.collect.Iterables;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.EventAttributes.Header;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /** The name of the task that a job calls. It is stored in UTF-8, as the event's header {@value #HEADER}. */
 public final class TaskName {
     public static final String HEADER = "keptlog-task";
     public static final int MAX_CHARS = 255;
+
+    private static final byte[] HEADER_BYTES = HEADER.getBytes(UTF_8);
 
     private TaskName() {}
 
@@ -60,13 +62,25 @@ public final class TaskName {
      * without a check, so a value that is not a valid name counts as no task.
      */
     public static @Nullable String of(RecordReader message) {
-        for (Header header : Iterables.concat(
-                message.userHeadersAsText(), message.attributes().headers())) {
+        ByteBuffer value = stored(message);
+        return value == null ? null : parse(value);
+    }
+
+    /** Returns the unchecked value of a stored message's header, or null if it has none. It is valid as long as the message. */
+    public static @Nullable ByteBuffer stored(RecordReader message) {
+        for (Header header : message.userHeadersAsText()) {
             if (isHeader(header)) {
-                String name = new String(header.value(), UTF_8);
-                return Utf8.isWellFormed(header.value()) && isValid(name) ? name : null;
+                return ByteBuffer.wrap(header.value());
             }
         }
-        return null;
+        return message.header(HEADER_BYTES);
+    }
+
+    /** Returns the name in a {@link #stored} value, or null if it is not a valid one. It leaves the buffer unchanged. */
+    public static @Nullable String parse(ByteBuffer stored) {
+        var value = new byte[stored.remaining()];
+        stored.get(stored.position(), value);
+        String name = new String(value, UTF_8);
+        return Utf8.isWellFormed(value) && isValid(name) ? name : null;
     }
 }

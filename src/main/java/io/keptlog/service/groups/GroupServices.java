@@ -19,6 +19,7 @@ import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.JobLabel;
 import io.keptlog.domain.claims.StartOffset;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
@@ -34,6 +35,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -153,17 +155,22 @@ public final class GroupServices implements GroupActions {
     @Override
     public Map<Long, JobLabel> labels(PartitionLog log, long[] offsets) {
         Map<Long, JobLabel> labels = new HashMap<>();
-        List<Gap> unused = new JobMessages(catalog, openLogs, log, offsets, Map.of())
-                .forEach((index, message, attributes) -> {
-                    FrameworkTask task = FrameworkTask.of(message);
-                    labels.put(
-                            offsets[index],
-                            new JobLabel(
-                                    new UUID(message.idHigh(), message.idLow()),
-                                    message.timestampMicros(),
-                                    task == null ? null : task.name()));
-                });
+        read(log, offsets, (message, offset) -> {
+            FrameworkTask task = FrameworkTask.of(message);
+            labels.put(
+                    offset,
+                    new JobLabel(
+                            new UUID(message.idHigh(), message.idLow()),
+                            message.timestampMicros(),
+                            task == null ? null : task.name()));
+        });
         return labels;
+    }
+
+    @Override
+    public void read(PartitionLog log, long[] offsets, ObjLongConsumer<RecordReader> visitor) {
+        List<Gap> unused = new JobMessages(catalog, openLogs, log, offsets, Map.of())
+                .forEach((index, message, attributes) -> visitor.accept(message, offsets[index]));
     }
 
     @Override

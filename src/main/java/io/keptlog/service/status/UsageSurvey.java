@@ -11,6 +11,8 @@ import io.keptlog.domain.catalog.StreamEntry;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.RateLimit;
 import io.keptlog.service.Micros;
 import io.keptlog.service.groups.PartitionLags;
 import io.keptlog.service.groups.PartitionLags.View;
@@ -215,12 +217,26 @@ public final class UsageSurvey {
                             lag,
                             gain.done(),
                             gain.failed(),
+                            group == null ? 0 : runnable(lag, group.options()),
                             group == null ? 0 : check.workersOf(one.share.topic, group),
                             group == null
                                     ? GroupAttention.ofConsumer(lag)
                                     : check.of(one.share.topic, group, lag, one.views.size()));
                 })
                 .toList();
+    }
+
+    /** Returns how many ready jobs and due retries wait neither for a limit nor for the end of a pause. */
+    private long runnable(Lag lag, GroupOptions options) {
+        if (options.isPausedAt(clock.millis()) || lag.jobs().atLimit()) {
+            return 0;
+        }
+        long jobs = lag.ready() + lag.dueRetries() - lag.jobs().limited();
+        // A group without workers is not at its limits, but would reach them with these many jobs.
+        RateLimit rate = options.rateLimit();
+        jobs = rate == null ? jobs : Math.min(jobs, rate.deliveries());
+        jobs = options.maxInFlight() == 0 ? jobs : Math.min(jobs, options.maxInFlight() - lag.claimed());
+        return Math.max(0, jobs);
     }
 
     /** @param byPartition the group's lag in each of these partitions */

@@ -2,6 +2,7 @@
 package io.keptlog.http.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.CeleryTasks;
@@ -56,6 +57,26 @@ class SqsWorkersTest extends SqsFixture {
         assertThat(root.get("/actuator/prometheus").text())
                 .contains("keptlog_group_job_duration_seconds_count{group=\"jobs\",stream=\""
                         + root.get(stream).text("/name") + "\",topic=\"jobs\"} 1");
+    }
+
+    @Test
+    void theFiguresOfATaskCountAnEndedVisibilityAndADelete() {
+        sqs.on(
+                        "jobs",
+                        "SendMessage",
+                        "'MessageBody': 'x', 'MessageAttributes': {'Keptlog-Task': {'DataType': 'String', 'StringValue': 'ocr'}}")
+                .expect(200);
+        sqs.on("jobs", "ReceiveMessage", "'VisibilityTimeout': 0").expect(200);
+        Reply again = sqs.on("jobs", "ReceiveMessage", "'WaitTimeSeconds': 20");
+        sqs.on("jobs", "DeleteMessage", "'ReceiptHandle': '" + again.text("/Messages/0/ReceiptHandle") + "'")
+                .expect(200);
+
+        // A background step may have ended the visibility, and counts that after it has let the receive in.
+        await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> root.get(
+                        stream + "/topics/jobs/consumer-groups/jobs/tasks")
+                .has("/tasks/0/name", "ocr")
+                .has("/tasks/0/failed", 1)
+                .has("/tasks/0/done", 1));
     }
 
     @Test

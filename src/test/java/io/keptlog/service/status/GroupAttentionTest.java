@@ -23,6 +23,7 @@ import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.QueueEntry;
+import io.keptlog.domain.claims.TaskEvent;
 import io.keptlog.domain.claims.Worker;
 import io.keptlog.domain.message.BatchBuilder;
 import io.keptlog.domain.message.BufferPool;
@@ -90,7 +91,10 @@ class GroupAttentionTest {
                 server.openLogs,
                 server.offsetStore::claims,
                 new ClaimCoordinator(
-                        environment, (partition, group, millis) -> durations.add(millis), Ending.Listener.NONE));
+                        environment,
+                        (partition, group, millis) -> durations.add(millis),
+                        Ending.Listener.NONE,
+                        TaskEvent.Listener.NONE));
         when(actions.callGroup(any(), anyInt(), any(), any()))
                 .then(call -> router.call(
                         call.getArgument(0), call.getArgument(1), call.getArgument(2), call.getArgument(3)));

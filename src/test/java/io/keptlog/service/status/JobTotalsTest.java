@@ -14,7 +14,6 @@ import io.keptlog.claims.Now;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.TopicEntry.ResultLogEntry;
 import io.keptlog.domain.claims.ClaimCall;
-import io.keptlog.domain.claims.Ending;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.WaitingClients;
 import io.keptlog.service.groups.ClaimService;
@@ -61,7 +60,7 @@ class JobTotalsTest {
         var router = new LocalClaims(
                 server.openLogs,
                 server.offsetStore::claims,
-                new ClaimCoordinator(environment, (partition, group, millis) -> {}, Ending.Listener.NONE));
+                new ClaimCoordinator(environment));
         var lags = new PartitionLags(
                 server.catalogStore,
                 server.openLogs,
