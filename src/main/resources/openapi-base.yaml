@@ -1227,7 +1227,7 @@ components:
           result: {description: Any JSON of up to 64 KiB and 100 levels.}
     JobChoice:
       type: object
-      description: Either jobs, or a filter. A filter has a state, or for a skip, before or before_offset. The other members narrow it.
+      description: Either jobs, or a filter. With jobs, a state leaves those alone that are in another one. A filter has a state, or for a skip, before or before_offset. The other members narrow it.
       example: {"state": "dead", "dry_run": true}
       properties:
         jobs:

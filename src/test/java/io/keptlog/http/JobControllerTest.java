@@ -151,7 +151,8 @@ class JobControllerTest {
                 "{'state': 'failed'}",
                 "{'state': 'dead', 'dryrun': true}",
                 "{'state': 'dead', 'key': ['other']}",
-                "{'state': 'dead', 'jobs': [{'partition_id': 0, 'offset': 0}]}",
+                "{'key': 'dead', 'jobs': [{'partition_id': 0, 'offset': 0}]}",
+                "{'state': 'failed', 'jobs': [{'partition_id': 0, 'offset': 0}]}",
                 "{'jobs': [0]}",
                 "{'jobs': [{'offset': 0}]}",
                 "{'jobs': [{'partition_id': 0, 'offset': 0.5}]}",
@@ -162,6 +163,24 @@ class JobControllerTest {
         group.rejectNext();
         group.post("/jobs/skip", body).refused(400, 404);
         group.get().has("/dead", 1);
+    }
+
+    @Test
+    void namedJobsWithAStateAreLeftAloneInAnother() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "").fill("dead", "ready");
+        group.rejectNext();
+        root.send("POST", group.topic() + "/events?deliver_after=1h", "later").expect(201);
+        String all = "{'state': '%s', 'jobs': [{'partition_id': 0, 'offset': 0}, {'partition_id': 0, 'offset': 1},"
+                + " {'partition_id': 0, 'offset': 2}]}";
+        WorkGroup worker = group.as(root.login(root.newUser("{'global': {'poll_messages': true}}"), "a word"));
+
+        worker.post("/jobs/skip", all.formatted("retrying")).refused(403);
+        group.post("/jobs/retry", all.formatted("dead")).has("/count", 1);
+        group.post("/jobs/skip", all.formatted("dead")).has("/count", 0);
+        group.get().has("/ready", 2).has("/scheduled", 1);
+
+        worker.post("/jobs/skip", all.formatted("scheduled")).has("/count", 1);
+        group.post("/jobs/skip", all.formatted("ready")).has("/count", 2);
     }
 
     @Test

@@ -121,6 +121,22 @@ class PreconditionsTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"true", "false"})
+    void aPurgeWithATagHappensOnce(boolean ofTheStream) {
+        String topic = root.newTopic(2);
+        String purged = ofTheStream ? topic.replaceAll("/topics.*", "") : topic;
+        String tag = root.get(purged).header("Keptlog-Purge-Tag");
+        root.produce(topic, 1, "old");
+        IntFunction<Reply> purge = n -> root.send("DELETE", purged + "/purge", "", "If-Match", tag);
+
+        assertThat(together(purge)).containsOnly(204, 412).containsOnlyOnce(204);
+        root.produce(topic, 1, "new");
+        purge.apply(0).refused(412, 412, "precondition_failed");
+
+        root.get(topic).has("/messages_count", 1);
+    }
+
     @Test
     void aWriteThatCannotCheckItsConditionIsRefused() {
         String topic = root.newTopic(1);

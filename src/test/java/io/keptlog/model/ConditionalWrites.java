@@ -32,6 +32,21 @@ final class ConditionalWrites {
         }
     }
 
+    /** Purges a stream or a topic. Half of the calls have a condition, and are repeated as after a lost reply. */
+    static void purge(Model model, Dice dice, String resource) {
+        String path = resource + "/purge";
+        if (dice.oneIn(2)) {
+            model.api.http("DELETE", path, "").insist();
+            return;
+        }
+        String tag = model.api.http("GET", resource, "").insist().header("Keptlog-Purge-Tag");
+        Api.Call call = model.api.http("DELETE", path, "", "If-Match", tag);
+        if (Api.isInDoubt(call.once())) {
+            model.api.http("DELETE", path, "").insist();
+        }
+        requireRefusal(call);
+    }
+
     /** Tries to delete something that exists under a condition that does not hold. */
     static void requireKept(Model model, String path) {
         requireRefusal(model.api.http("DELETE", path, "", "If-Match", "\"another\""));

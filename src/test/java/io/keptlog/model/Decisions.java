@@ -27,6 +27,10 @@ final class Decisions {
         String action = dice.of("retry", "skip");
         boolean dead = event.path("state").asString().equals("dead");
         boolean blocked = dice.oneIn(2) && dead && !event.path("moved").asBoolean(false);
+        if (!blocked && dice.oneIn(2)) {
+            asShown(group, job, event, action, dice);
+            return;
+        }
         Reply reply = blocked
                 ? model.api
                         .http(
@@ -50,6 +54,40 @@ final class Decisions {
                                                 event.path("message_id"))))))
                         .once();
         decided(job, action, dead, Api.isDone(reply) && (blocked || reply.number("/count") == 1));
+    }
+
+    /** An operator decides about a job in the state that a list has shown. Meanwhile, a colleague may retry it. */
+    private static void asShown(Group group, Job job, JsonNode event, String action, Dice dice) {
+        Model model = group.topic.model;
+        String shown = event.path("state").asString();
+        Map<String, ?> body = new TreeMap<>(Map.of(
+                "state",
+                shown,
+                "jobs",
+                List.of(new TreeMap<>(Map.of(
+                        "partition_id",
+                        event.path("partition_id"),
+                        "offset",
+                        event.path("offset"),
+                        "id",
+                        event.path("message_id"))))));
+        boolean dead = shown.equals("dead");
+        boolean hasMovedOn = false;
+        if (dead && dice.oneIn(2)) {
+            Reply retried =
+                    model.api.http("POST", group.path + "/jobs/retry", body).once();
+            boolean isRetried = Api.isDone(retried) && retried.number("/count") == 1;
+            decided(job, "retry", true, isRetried);
+            hasMovedOn = isRetried && !model.isTroubled();
+        }
+        Reply reply =
+                model.api.http("POST", group.path + "/jobs/" + action, body).once();
+        boolean hasActed = Api.isDone(reply) && reply.number("/count") == 1;
+        Rule.STALE_WRITE_IS_REFUSED.require(
+                !hasActed || !hasMovedOn || model.isTroubled(), "a decision has hit a job that was no longer dead");
+        if (hasActed || !Api.isDone(reply)) {
+            decided(job, action, dead, hasActed);
+        }
     }
 
     static void byState(Model model, Dice dice) {

@@ -75,9 +75,7 @@ final class Topics {
     static void purge(Model model, Dice dice) {
         Topic chosen = dice.pick(model.topics());
         boolean all = dice.oneIn(4);
-        model.api
-                .http("DELETE", (all ? model.stream : chosen.path) + "/purge", "")
-                .insist();
+        ConditionalWrites.purge(model, dice, all ? model.stream : chosen.path);
         if (all) {
             model.schedules.purged();
         }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain.claims;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The values of {@link GroupOptions#setBy}, which say who has set an option of a group and may therefore drop it. The
  * catalog stores these texts, so they must not change.
@@ -22,6 +24,14 @@ public final class OptionSetter {
     /** Returns the value for the definitions file that has this identity. */
     public static String file(String identity) {
         return FILE + identity;
+    }
+
+    /** Returns what replies show as {@code declared_by}: "code", "file", or null for any other setter. */
+    public static @Nullable String declarer(String setter) {
+        if (isFile(setter)) {
+            return "file";
+        }
+        return setter.equals(CODE) ? CODE : null;
     }
 
     public static boolean isFile(String setter) {

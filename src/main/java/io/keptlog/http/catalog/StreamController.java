@@ -20,12 +20,14 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.SentByIggy;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.catalog.CatalogService;
 import io.keptlog.service.catalog.CatalogService.StreamView;
 import io.keptlog.service.status.ClusterService;
 import io.swagger.v3.oas.annotations.Operation;
+import io.swagger.v3.oas.annotations.Parameter;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
@@ -36,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -43,6 +46,7 @@ import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.PutMapping;
 import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
@@ -88,9 +92,12 @@ public class StreamController {
 
     @Operation(summary = "Get a stream by id or name", description = "Needs read_stream.")
     @GetMapping("/{stream_id}")
-    StreamDetailsReply getStream(@PathVariable("stream_id") String stream) {
+    StreamDetailsReply getStream(@PathVariable("stream_id") String stream, HttpServletResponse response) {
         Identifier id = resources.stream(stream, AccessControl::readStream);
-        return details(catalog.stream(id));
+        StreamView view = catalog.stream(id);
+        ReplyHeader.PURGE_TAG.set(
+                response, PurgeCondition.tag(view.entry().topics().values()));
+        return details(view);
     }
 
     @Operation(
@@ -135,10 +142,17 @@ public class StreamController {
     @DeleteMapping("/{stream_id}/purge")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
-    void purgeStream(@PathVariable("stream_id") String stream, HttpServletRequest http, HttpServletResponse response) {
+    void purgeStream(
+            @PathVariable("stream_id") String stream,
+            @Parameter(description = PurgeCondition.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch,
+            HttpServletRequest http,
+            HttpServletResponse response) {
         Identifier id = resources.stream(stream, AccessControl::manageStream);
         RouteExtras.check(http, response, () -> DeletionExtras.ofStream(catalog.stream(id)));
-        catalog.purgeStream(id);
+        catalog.purgeStream(id, PurgeCondition.of("stream", ifMatch));
     }
 
     private StreamDetailsReply details(StreamView view) {

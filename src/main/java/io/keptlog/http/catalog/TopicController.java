@@ -19,6 +19,7 @@ import io.keptlog.http.extras.ChecksExtras;
 import io.keptlog.http.extras.FlatUpdate;
 import io.keptlog.http.extras.RouteExtras;
 import io.keptlog.http.extras.SentByIggy;
+import io.keptlog.http.headers.ReplyHeader;
 import io.keptlog.http.headers.Warning;
 import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.Micros;
@@ -28,6 +29,7 @@ import io.keptlog.service.catalog.TopicOption.OptionValue;
 import io.keptlog.service.catalog.TopicOption.TopicSettings;
 import io.keptlog.service.groups.GroupService;
 import io.swagger.v3.oas.annotations.Operation;
+import io.swagger.v3.oas.annotations.Parameter;
 import io.swagger.v3.oas.annotations.media.Schema;
 import io.swagger.v3.oas.annotations.tags.Tag;
 import jakarta.servlet.http.HttpServletRequest;
@@ -42,6 +44,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.DeleteMapping;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -49,6 +52,7 @@ import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.PutMapping;
 import org.springframework.web.bind.annotation.RequestBody;
+import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
@@ -149,9 +153,11 @@ public class TopicController {
 
     @Operation(summary = "Get a topic by id or name", description = "Needs read_topic or manage_jobs.")
     @GetMapping("/{topic_id}")
-    TopicDetailsReply getTopic(HttpServletRequest http) {
+    TopicDetailsReply getTopic(HttpServletRequest http, HttpServletResponse response) {
         Topic at = resources.topic(http, AccessControl::readGroups);
-        return TopicDetailsReply.of(catalog.topic(at.stream(), at.topic()), clock);
+        TopicView topic = catalog.topic(at.stream(), at.topic());
+        ReplyHeader.PURGE_TAG.set(response, PurgeCondition.tag(List.of(topic.entry())));
+        return TopicDetailsReply.of(topic, clock);
     }
 
     @Operation(
@@ -195,14 +201,20 @@ public class TopicController {
     @DeleteMapping("/{topic_id}/purge")
     @ResponseStatus(HttpStatus.NO_CONTENT)
     @ChecksExtras
-    void purgeTopic(HttpServletRequest http, HttpServletResponse response) {
+    void purgeTopic(
+            @Parameter(description = PurgeCondition.IF_MATCH)
+                    @RequestHeader(name = HttpHeaders.IF_MATCH, required = false)
+                    @Nullable
+                    String ifMatch,
+            HttpServletRequest http,
+            HttpServletResponse response) {
         Topic at = resources.topic(http, AccessControl::manageTopic);
         RouteExtras.check(
                 http,
                 response,
                 () -> DeletionExtras.ofTopic(
                         catalog.topic(at.stream(), at.topic()).entry()));
-        catalog.purgeTopic(at.stream(), at.topic());
+        catalog.purgeTopic(at.stream(), at.topic(), PurgeCondition.of("topic", ifMatch));
     }
 
     @Schema(description = "A new topic. Unknown options are refused.")
@@ -299,11 +311,15 @@ public class TopicController {
     public record OptionReply(
             @Schema(example = "persisted") String value,
             @Schema(description = "string, bool, uint32 or uint64.", example = "string") String kind,
-            boolean explicit) {
+            boolean explicit,
+            @Schema(description = "Only for an option of a group that a worker's code or a definitions file has set: code or file.")
+                    @JsonInclude(JsonInclude.Include.NON_NULL)
+                    @Nullable
+                    String declaredBy) {
         /** By key, in the order of GET /options. */
         public static Map<String, OptionReply> of(List<OptionValue> options) {
             Map<String, OptionReply> replies = new LinkedHashMap<>();
-            options.forEach(o -> replies.put(o.key(), new OptionReply(o.value(), o.kind(), o.explicit())));
+            options.forEach(o -> replies.put(o.key(), new OptionReply(o.value(), o.kind(), o.explicit(), o.declaredBy())));
             return replies;
         }
     }

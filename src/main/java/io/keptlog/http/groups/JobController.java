@@ -243,7 +243,8 @@ public class JobController {
         Backlogs.Limit before = selection.before();
         request.setAttribute(
                 DECISION,
-                outcome.count() + " " + (state != null ? state.wireName() : before != null ? "due" : "named") + " jobs"
+                outcome.count() + " " + (selection.named() != null ? "named" : state != null ? state.wireName() : "due")
+                        + " jobs"
                         + (before == null
                                 ? ""
                                 : ", before "
@@ -306,23 +307,19 @@ public class JobController {
                     body.task(),
                     bound == null ? null : JobBound.parse(bound));
         }
-        if (body.state() != null
-                || key != null
-                || body.reason() != null
-                || body.task() != null
-                || body.bound() != null
-                || body.hasLimit()) {
+        if (key != null || body.reason() != null || body.task() != null || body.bound() != null || body.hasLimit()) {
             throw new KeptlogException(
                     ErrorCode.BAD_REQUEST,
-                    "'jobs' cannot be combined with 'state', 'task', 'key', 'reason', 'bound', 'before' or 'before_offset'.",
+                    "'jobs' cannot be combined with 'task', 'key', 'reason', 'bound', 'before' or 'before_offset'.",
                     JOBS);
         }
         if (!named.isArray() || named.isEmpty() || named.size() > JobService.JOBS_MAX) {
             throw invalid(JOBS, "'jobs' must list 1 to " + JobService.JOBS_MAX + " jobs. Choose more by 'state'.");
         }
         // Other members are allowed, so that the jobs of a list can be sent back as they are.
-        return new Selection(
-                named.valueStream().map(JobController::named).toList(), null, null, null, null, null, null);
+        List<JobService.Named> listed =
+                named.valueStream().map(JobController::named).toList();
+        return new Selection(listed, state(body.state()), null, null, null, null, null);
     }
 
     private Backlogs.@Nullable Limit limit(GroupName name, Decision body) {

@@ -51,6 +51,11 @@ public enum ReplyHeader {
             "(getUser|getSchedule) 200",
             "Identifies the present settings of a user or a schedule. Send it as `If-Match` with a PUT or a DELETE, which then gets 412 if"
                     + " somebody has changed them since."),
+    PURGE_TAG(
+            "Keptlog-Purge-Tag",
+            Type.TEXT,
+            "(getStream|getTopic) 200",
+            "Changes with each purge of the stream or the topic. Send it as `If-Match` with a purge, which then happens only once."),
     CONTENT_DISPOSITION(
             "Content-Disposition",
             Type.TEXT,

@@ -40,6 +40,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
@@ -419,17 +420,28 @@ public final class CatalogService {
      * Deletes all messages and stored offsets of the topic: each partition is replaced by a new, empty incarnation with the same number.
      */
     public void purgeTopic(Identifier stream, Identifier topic) {
+        purgeTopic(stream, topic, topics -> {});
+    }
+
+    /** @param condition gets the topic as the purge finds it, and throws to refuse the purge */
+    public void purgeTopic(Identifier stream, Identifier topic, Consumer<Collection<TopicEntry>> condition) {
         creator.create((state, incarnations) -> {
             TopicEntry current = CatalogLookup.topic(state, stream, topic, Missing.SPECIFIC);
+            condition.accept(List.of(current));
             return purge(incarnations, current.streamId(), List.of(current));
         });
         deletions.wake();
     }
 
-    /** Purges every topic of the stream in one step. */
-    public void purgeStream(Identifier stream) {
+    /**
+     * Purges every topic of the stream in one step.
+     *
+     * @param condition gets the topics as the purge finds them, and throws to refuse the purge
+     */
+    public void purgeStream(Identifier stream, Consumer<Collection<TopicEntry>> condition) {
         creator.create((state, incarnations) -> {
             StreamEntry current = CatalogLookup.stream(state, stream, Missing.SPECIFIC);
+            condition.accept(current.topics().values());
             return purge(incarnations, current.id(), current.topics().values());
         });
         deletions.wake();

@@ -27,6 +27,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The options of a topic, in the order in which clients see them. Each has a default, a parser that turns a client's text into the canonical
@@ -494,8 +495,13 @@ public enum TopicOption {
      * @param kind string, bool, uint32 or uint64
      * @param value canonical
      * @param explicit whether a client set it; otherwise it is the server's default
+     * @param declaredBy "code" or "file" if one of those has set this option of a group, and otherwise null
      */
-    public record OptionValue(String key, String kind, String value, boolean explicit) {
+    public record OptionValue(String key, String kind, String value, boolean explicit, @Nullable String declaredBy) {
+        public OptionValue(String key, String kind, String value, boolean explicit) {
+            this(key, kind, value, explicit, null);
+        }
+
         /** @param copies how many copies the topic's stream keeps */
         public static List<OptionValue> of(TopicOptions options, int copies) {
             return Arrays.stream(TopicOption.values())

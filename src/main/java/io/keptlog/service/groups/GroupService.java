@@ -13,6 +13,7 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.catalog.UserEntry;
 import io.keptlog.domain.claims.GroupOptions;
+import io.keptlog.domain.claims.OptionSetter;
 import io.keptlog.domain.claims.QueueEntry;
 import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.CatalogLookup.Missing;
@@ -99,7 +100,8 @@ public final class GroupService {
                                     o.key(),
                                     o.kind(),
                                     o.value(options, deadLetterTopic),
-                                    options.explicit().contains(o.key())))
+                                    options.explicit().contains(o.key()),
+                                    OptionSetter.declarer(options.setterOf(o.key()))))
                             .toList());
         }
 

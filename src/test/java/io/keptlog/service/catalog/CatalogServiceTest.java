@@ -214,7 +214,7 @@ class CatalogServiceTest {
         server.catalog.createTopic(id(0), "other", 1, settings(Map.of()));
         var journal = server.node.catalog.feed();
         journal.take();
-        server.catalog.purgeStream(id(0));
+        server.catalog.purgeStream(id(0), topics -> {});
         assertThat(journal.take().records()).hasSize(1);
         assertThat(server.catalogStore.state().removals()).hasSize(3);
     }
