@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The confirmation of a dangerous step. It loads the step's effects when it opens and again when it is confirmed, and asks again if they
-// have grown.
+// have grown, or if an earlier try may already have done the step.
 import * as format from './format.js';
-import {ApiError} from './api.js';
+import {ApiError, call} from './api.js';
 import {fill, h} from './dom.js';
+import {Outdated} from './error-text.js';
 import {isTypedName, withVisibleSpaces} from './name-text.js';
 import {button, dialog, errorBox, field, form, input} from './ui.js';
 
@@ -32,19 +33,33 @@ const NAMES_SHOWN_MAX = 10;
  * @param {string} [step.name] what the user must type, for a step that cannot be undone
  * @param {() => Promise<Effects>} step.load reads the effects from the server
  * @param {HTMLElement[]} [step.fields] are shown below the effects
- * @param {(values: Record<string, string>) => Promise<unknown>} step.act gets the values of the fields
+ * @param {{at: string, changed: string}} [step.tagged] for a purge, which the server does only with the right tag: the
+ *   path that has this tag, and what another tag means, such as "the topic was purged"
+ * @param {boolean} [step.checksItself] whether `act` itself refuses to do the step a second time
+ * @param {(values: Record<string, string>, condition: Record<string, string>) => Promise<unknown>} step.act gets the
+ *   values of the fields, and the request headers for `tagged`
  * @returns {Promise<void>}
  */
-export async function confirmDanger({title, text, verb, name, load, fields = [], act}) {
+export async function confirmDanger({title, text, verb, name, load, fields = [], tagged, checksItself = false, act}) {
   const body = h('div', {});
   const element = dialog(title, () => body);
   const close = () => element.close();
   const cancel = button('Cancel', close);
   const list = h('ul', {class: 'effects'});
+  const typed = name === undefined ? null : input('confirm', {required: true});
   /** @type {Effect[]} */
   const shown = [];
 
-  const read = async () => present(await orUnknown('what this affects', load));
+  /** The purge tag that belongs to the shown effects. */
+  let tag;
+  /** Whether the last try may have done the step, and a repeat would do it again. */
+  let isUnsure = false;
+
+  // The tag is read first, so that it is never newer than the effects.
+  const read = async () => ({
+    tag: tagged && (await readTag(tagged.at)),
+    effects: present(await orUnknown('what this affects', load)),
+  });
   const show = (effects, grown) => {
     fill(
       list,
@@ -53,35 +68,60 @@ export async function confirmDanger({title, text, verb, name, load, fields = [],
     shown.push(...effects);
   };
 
-  async function submit(values) {
-    if (name !== undefined) {
-      requireTypedName(values.confirm, name);
+  /** Shows the latest effects, and throws if the user must confirm them anew. */
+  function requireSeen(latest, followsLostTry) {
+    const isReplaced = tag !== undefined && latest.tag !== undefined && latest.tag !== tag;
+    tag = latest.tag ?? tag;
+    if (isReplaced || isUnsure) {
+      isUnsure = false;
+      shown.length = 0;
+      show(latest.effects, latest.effects);
+      if (typed && followsLostTry) {
+        typed.value = '';
+      }
+      const again = `The list shows what “${verb}” would do now. Confirm again if you want that.`;
+      throw isReplaced
+        ? new Outdated(`Nothing was done, because ${tagged.changed} after you opened this dialog. ${again}`)
+        : new Error(`Nothing was done. ${again}`);
     }
-    const effects = await read();
-    if (!element.open) {
-      return; // The user has cancelled during the count.
-    }
-    const grown = effects.filter((effect) => exceeds(effect, shown));
-    show(effects, grown);
+    const grown = latest.effects.filter((effect) => exceeds(effect, shown));
+    show(latest.effects, grown);
     if (grown.length > 0) {
       throw new Error(
         `Nothing was done, because the lines in bold have changed. Check them, and press “${verb}” again.`,
       );
     }
-    await act(values);
+  }
+
+  async function submit(values, followsLostTry) {
+    if (name !== undefined) {
+      requireTypedName(values.confirm, name);
+    }
+    const latest = await read();
+    if (!element.open) {
+      return; // The user has cancelled during the count.
+    }
+    requireSeen(latest, followsLostTry);
+    try {
+      await act(values, tag === undefined ? {} : {'If-Match': tag});
+    } catch (e) {
+      isUnsure = e.isInDoubt && tag === undefined && !checksItself;
+      throw e;
+    }
     close();
   }
 
   fill(body, withoutForm(h('p', {role: 'status'}, 'Counting…'), cancel));
   cancel.focus();
   try {
-    show(await read(), []);
+    const first = await read();
+    ({tag} = first);
+    show(first.effects, []);
   } catch (e) {
     fill(body, withoutForm(errorBox(e), cancel));
     cancel.focus();
     return;
   }
-  const typed = name === undefined ? null : input('confirm', {required: true});
   const content = [h('p', {}, text), list, fields, typed && nameField(name, typed)];
   fill(body, form(content, verb, submit, {kind: 'danger', extra: [cancel], label: title}));
   (typed ?? cancel).focus();
@@ -104,6 +144,12 @@ export function requireTypedName(typed, name) {
   if (!isTypedName(typed, name)) {
     throw new Error('The name doesn’t match.');
   }
+}
+
+/** Returns undefined if the server gives no tag, because a step must stay possible on what cannot be read. */
+async function readTag(at) {
+  const reply = await orUnknown('its tag', () => call('GET', at));
+  return reply.headers?.get('Keptlog-Purge-Tag') ?? undefined;
 }
 
 const withoutForm = (content, cancel) => h('div', {class: 'counting'}, content, h('div', {class: 'actions'}, cancel));
@@ -178,7 +224,7 @@ export function listed(names) {
 export function stillThere(all, name) {
   const found = all.find((one) => one.name === name);
   if (found === undefined) {
-    throw new Error(`${name} no longer exists.`);
+    throw new Outdated(`${name} no longer exists.`);
   }
   return found;
 }

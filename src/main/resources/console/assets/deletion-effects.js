@@ -5,6 +5,7 @@ import {get, path} from './api.js';
 import {mapInBatches} from './batches.js';
 import {listed, orUnknown} from './confirmation.js';
 import {nameOf, nounOf} from './groups.js';
+import {ROOT_ID, currentUser, may} from './permissions.js';
 
 /** @typedef {import('./confirmation.js').Effects} Effects */
 /** @typedef {{id: number, name: string, messages_count: number, carried_size?: string}} Topic */
@@ -39,6 +40,7 @@ export async function effectsOnStream(streamId, deletes) {
       }),
       deletes && senders(streamId, topics),
       deletes && orUnknown('its SNS topics', async () => snsOfStream(await readSnsTopics(streamId))),
+      deletes && orUnknown('its access keys', () => accessKeys(stream)),
     ]),
   ];
 }
@@ -183,6 +185,22 @@ function senders(streamId, topics) {
   const read = (one, many) =>
     orUnknown(`its ${many}`, async () => deleted(one, many, (await readEach(streamId, topics, many)).map(label)));
   return Promise.all([read('inbox', 'inboxes'), read('schedule', 'schedules'), onlySome(topics)]);
+}
+
+/** The server lists only the keys of the users whom the current user may change. */
+async function accessKeys(stream) {
+  const keys = await get(`/access-keys?all=${Boolean(may('manage_users'))}`);
+  const names = keys.filter((key) => key.stream === stream.name).map(({name, user}) => `${name} of ${user}`);
+  return [
+    {
+      kind: 'access keys',
+      names,
+      text: `${format.plural(names.length, 'access key')} will stop working: ${listed(names)}.`,
+    },
+    currentUser().id !== ROOT_ID && {
+      text: 'Users whom you may not change can have further access keys for it, which stop working too.',
+    },
+  ];
 }
 
 /** @returns {Promise<import('./sns.js').Topic[]>} */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Saves forms without undoing what somebody else has changed since they were opened.
 import {call, warningsOf} from './api.js';
+import {Outdated} from './error-text.js';
 import {notice} from './ui.js';
 
 const PRECONDITION_FAILED = 412;
@@ -31,20 +32,26 @@ const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
  * @param {Fields} edited
  * @returns {Promise<boolean>} whether a request was sent
  */
-export function saveChanges({at, to, fieldsOf, labelOf, bodyOf}, shown, edited) {
+export async function saveChanges({at, to, fieldsOf, labelOf, bodyOf}, shown, edited) {
   const changed = Object.keys({...shown, ...edited}).filter((name) => !same(shown[name], edited[name]));
   const merge = async (reply) => {
     const latest = await fieldsOf(reply);
     const conflicts = changed.filter((name) => !same(latest[name], shown[name]) && !same(latest[name], edited[name]));
     if (conflicts.length > 0) {
       const labels = conflicts.map((name) => `“${labelOf(name)}”`).join(', ');
-      throw new Error(
+      throw new Outdated(
         `Nothing was saved, because there was a change to ${labels} after you opened this form. Reload the page to see it.`,
       );
     }
     return bodyOf(Object.fromEntries(changed.map((name) => [name, edited[name]])), latest);
   };
-  return changeLatest(at, merge, to);
+  try {
+    return await changeLatest(at, merge, to);
+  } catch (e) {
+    // A confirmation may have taken the form's place, and then has none of its labels.
+    e.labelOf = (name) => (Object.hasOwn(edited, name) ? labelOf(name) : undefined);
+    throw e;
+  }
 }
 
 /**
@@ -86,7 +93,7 @@ export async function createOnly(at, body, taken) {
   try {
     await write(at, body, {'If-None-Match': '*'});
   } catch (e) {
-    throw e.status === PRECONDITION_FAILED ? new Error(taken, {cause: e}) : e;
+    throw e.status === PRECONDITION_FAILED ? new Outdated(taken, {cause: e}) : e;
   }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A group's options, and the dialog that changes them.
 import {get, path} from './api.js';
+import {declaredWarning} from './declared.js';
 import {h} from './dom.js';
 import {saveChanges} from './edits.js';
 import {saveWithLosses} from './option-losses.js';
@@ -50,6 +51,11 @@ const OPTIONS = {
   result_expiry: {label: 'Keep results for', hint: 'How long the result of a job is kept, such as 1h or 7d.'},
 };
 
+const SOURCES = {code: 'code', file: 'a file'};
+
+/** A dead letter queue is stored as its topic. */
+const declarerOf = (options, key) => options[key === 'dead_letter_queue' ? 'dead_letter_topic' : key].declared_by;
+
 const offered = (options) => Object.entries(OPTIONS).filter(([key]) => key in options);
 
 /**
@@ -66,6 +72,7 @@ export function optionsCard(group, queue, at, mayEdit, again) {
     [
       options[key].value || 'none',
       !options[key].explicit && h('span', {class: 'quiet'}, ' (default)'),
+      declarerOf(options, key) && h('span', {class: 'quiet'}, ` (from ${SOURCES[declarerOf(options, key)]})`),
       queue && notForSqs && h('p', {class: 'hint'}, 'It does not apply to SQS workers.'),
     ],
   ];
@@ -106,7 +113,8 @@ function editable(at) {
 
 async function edit(at, again) {
   const group = editable(at);
-  const shown = await group.fieldsOf(await get(at));
+  const reply = await get(at);
+  const shown = await group.fieldsOf(reply);
   const control = ([key, {label, hint, choices}]) =>
     field(
       label,
@@ -119,9 +127,21 @@ async function edit(at, again) {
         : input(key, {value: shown[key]}),
       hint,
     );
+  const withWarning = (entry) => {
+    const node = control(entry);
+    node.append(declaredWarning(declarerOf(reply.options, entry[0]), 'this option') ?? '');
+    return node;
+  };
   dialog('Edit the options', (close) =>
     form(
-      [h('p', {class: 'hint'}, 'An empty field returns to its default.'), offered(shown).map(control)],
+      [
+        h(
+          'p',
+          {class: 'hint'},
+          'An empty field returns to its default. If code or a definitions file names an option, the next worker or run sets it again.',
+        ),
+        offered(shown).map(withWarning),
+      ],
       'Save',
       async (values) => {
         const save = async () => {

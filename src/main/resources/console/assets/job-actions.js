@@ -31,7 +31,7 @@ export function jobActions(current, changed) {
   const skips = job.state === 'dead' || isLetter;
   const verbs = hasEnded(job.state) ? [] : verbsFor(job.state, allows).filter((verb) => skips || verb.route !== 'skip');
   const decide = (verb) =>
-    button(verb.text, () => decideSelected(at, isLetter ? forLetters(verb) : verb, [job], changed), {
+    button(verb.text, () => decideSelected(at, isLetter ? forLetters(verb) : verb, [current()], changed), {
       kind: verb.danger ? 'danger-quiet' : 'primary',
     });
   return [
@@ -45,7 +45,7 @@ export function jobActions(current, changed) {
     !isLetter &&
       job.base64 !== undefined &&
       allows('send_messages') &&
-      button('Send again', () => sendJob(at, job), {picture: ICONS.send}),
+      button('Send again', () => sendJob(at, current()), {picture: ICONS.send}),
   ];
 }
 

@@ -49,35 +49,49 @@ export const forLetters = (verb) =>
   verb.route === 'skip' ? {...verb, effect: SKIPPING_LETTERS, effectOnOne: SKIPPING_LETTERS} : verb;
 
 /**
- * Calls until the server has no more, and says how many jobs were changed.
+ * Returns a function that calls until the server has no more, and then says how many jobs were changed. After an error,
+ * it can be called again, and goes on where it was.
  *
+ * @param {object[]} choices the bodies of the requests
  * @param {number} announced how many jobs the user has selected, or the dialog has counted
- * @param goOn gets the count so far after each call that was not the last
+ * @param goOn gets the count so far after each call that was not the last of its choice
+ * @returns {(followsLostTry?: boolean) => Promise<void>}
  */
-async function decide(at, verb, choice, announced, goOn) {
+function decision(at, verb, choices, announced, goOn) {
+  const left = [...choices];
   let count = 0;
   let paused = false;
-  let {bound} = choice;
-  for (let more = true; more;) {
-    const {data, headers} = await call('POST', `${at}/jobs/${verb.route}`, {body: {...choice, bound}});
-    bound = data.bound ?? bound;
-    count += data.count;
-    paused ||= /group_paused/.test(headers.get('Keptlog-Warning'));
-    more = data.more && goOn(count);
-  }
-  const missed = announced - count;
-  notice(
-    [
-      `${format.plural(count, 'job')} ${verb.done}.`,
-      missed > 0 &&
-        (choice.jobs
-          ? `${format.count(missed)} had moved on meanwhile.`
-          : `That leaves ${format.count(missed)} of the counted jobs unchanged. Repeat this step if any still wait.`),
+  return async (followsLostTry) => {
+    while (left.length > 0) {
+      const {data, headers} = await call('POST', `${at}/jobs/${verb.route}`, {body: left[0]});
+      count += data.count;
+      paused ||= /group_paused/.test(headers.get('Keptlog-Warning'));
+      const choice = left.shift();
+      if (data.more && goOn(count)) {
+        left.unshift({...choice, bound: data.bound ?? choice.bound});
+      }
+    }
+    const missed = announced - count;
+    const sentences = [
+      (count > 0 || missed <= 0) && `${format.plural(count, 'job')} ${verb.done}.`,
+      missed > 0 && aboutMissed(choices, missed, followsLostTry),
       paused && 'The group is paused, so they wait until it is resumed.',
-    ]
-      .filter(Boolean)
-      .join(' '),
-  );
+    ];
+    notice(sentences.filter(Boolean).join(' '), count > 0 || followsLostTry ? 'good' : 'bad');
+  };
+}
+
+/** Explains why a decision has changed fewer jobs than the user saw. */
+function aboutMissed(choices, missed, followsLostTry) {
+  const jobs = format.plural(missed, 'job');
+  if (followsLostTry) {
+    return `Your earlier try has probably changed ${jobs}, although its reply was lost. Check whether any still wait.`;
+  }
+  if (choices[0].jobs === undefined) {
+    return `That leaves ${format.count(missed)} of the counted jobs unchanged. Repeat this step if any still wait.`;
+  }
+  const states = choices.map(({state}) => state).join(' or ');
+  return `${jobs} ${missed === 1 ? 'was left alone, because it is' : 'were left alone, because they are'} no longer ${states}.`;
 }
 
 /**
@@ -86,15 +100,20 @@ async function decide(at, verb, choice, announced, goOn) {
  */
 const named = (job) => ({partition_id: job.partition_id, offset: BigInt(job.offset), id: job.message_id});
 
-/** @param after runs when jobs may have changed, also after an error */
+/**
+ * Acts only on the jobs that are still in the state in which they were shown.
+ * @param after runs when jobs may have changed, also after an error
+ */
 export async function decideSelected(at, verb, jobs, after) {
   if (jobs.length === 0) {
     notice('Select jobs first.', 'bad');
     return;
   }
-  const act = async () => {
+  const choices = [...Map.groupBy(jobs, (job) => job.state)].map(([state, all]) => ({state, jobs: all.map(named)}));
+  const decide = decision(at, verb, choices, jobs.length, (sum) => sum < jobs.length);
+  const act = async (followsLostTry) => {
     try {
-      await decide(at, verb, {jobs: jobs.map(named)}, jobs.length, (sum) => sum < jobs.length);
+      await decide(followsLostTry);
     } finally {
       after();
     }
@@ -148,20 +167,21 @@ export async function decideAll(at, group, verb, choice, after) {
     verb.danger && nameField(group.name, typed),
     progress,
   ];
+  const decide = decision(at, verb, [{...choice, before: counted.before, bound}], counted.count, (sum) => {
+    progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
+    // Jobs that fail again as fast as they are retried must not keep this going.
+    return progress.isConnected && (isOpenEnded || sum < counted.count);
+  });
   confirm(
     `${verb.text} ${isOpenEnded ? 'at least ' : ''}${format.plural(counted.count, choice.state ? `${choice.state} job` : 'job')}`,
     verb,
     fields,
-    async () => {
+    async (followsLostTry) => {
       if (verb.danger) {
         requireTypedName(typed.value, group.name);
       }
       try {
-        await decide(at, verb, {...choice, before: counted.before, bound}, counted.count, (sum) => {
-          progress.textContent = `${format.plural(sum, 'job')} so far. Cancel stops here.`;
-          // Jobs that fail again as fast as they are retried must not keep this going.
-          return progress.isConnected && (isOpenEnded || sum < counted.count);
-        });
+        await decide(followsLostTry);
       } finally {
         after();
       }
@@ -178,8 +198,8 @@ function confirm(title, verb, fields, act) {
     form(
       [h('p', {}, verb.effect), fields],
       verb.text,
-      async () => {
-        await act();
+      async (values, followsLostTry) => {
+        await act(followsLostTry);
         close();
       },
       {kind: verb.danger ? 'danger' : 'primary', extra: [button('Cancel', close)], label: title},

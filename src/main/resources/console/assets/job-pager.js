@@ -4,6 +4,7 @@ import {get} from './api.js';
 import {h, update} from './dom.js';
 import {ICONS} from './icons.js';
 import {queryOf} from './job-filter.js';
+import {recall, remember} from './page-state.js';
 import {button} from './ui.js';
 
 /**
@@ -55,7 +56,7 @@ async function readPage(at, filter, from, signal) {
 export function jobPager({at, filter, signal}, {isInUse, show, fail, turned}) {
   const node = h('div', {class: 'list-head pager'});
   /** The cursor at which each page up to the present one begins. */
-  const starts = [undefined];
+  const starts = [...(recall('pageStarts') ?? [undefined])];
   let nextStart;
   let newest = 0;
 
@@ -73,6 +74,9 @@ export function jobPager({at, filter, signal}, {isInUse, show, fail, turned}) {
         return;
       }
       nextStart = cursor;
+      if (forced) {
+        remember('pageStarts', starts);
+      }
       show({jobs, isFirst: starts.length === 1, isLast: cursor === undefined}, forced);
       showButtons();
     } catch (e) {

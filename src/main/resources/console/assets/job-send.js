@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The dialog that sends a new job to a group's topic, and then opens that job's page.
 import * as bytes from './bytes.js';
+import * as format from './format.js';
 import {warningsOf} from './api.js';
 import {h} from './dom.js';
 import {valueText} from './event.js';
 import {headersAfterEdit, headersForAnotherTask} from './job-marks.js';
 import {jobAddress} from './job-names.js';
+import {timingFields, timingOf} from './job-timing.js';
+import {withLineEndsOf} from './line-ends.js';
 import {postOnce, wasStoredBefore} from './post-once.js';
 import {go} from './router.js';
 import {button, dialog, field, form, input, notice} from './ui.js';
@@ -38,14 +41,17 @@ export function sendJob(at, original) {
   });
   const key = input('key', {value: valueText(original?.key ?? '')});
   const task = input('task', {value: headers.some(([name]) => TASK_HEADER.test(name)) ? original.task : ''});
-  // A text area changes line ends, and a key that is not text is shown as hex. So only edited values are taken from the form.
+  const timing = timingFields(original);
+  // Binary values are shown as hex, so only edited values are taken from the form.
   const [shownPayload, shownKey, shownTask] = [payload.value, key.value, task.value];
 
   function readPayload() {
     if (original && payload.value === shownPayload) {
       return content;
     }
-    const edited = isBinary ? bytes.fromHex(payload.value) : bytes.utf8(payload.value);
+    const edited = isBinary
+      ? bytes.fromHex(payload.value)
+      : bytes.utf8(withLineEndsOf(bytes.textOf(content), payload.value));
     if (edited === null) {
       throw new Error('The payload isn’t valid hex.');
     }
@@ -64,7 +70,7 @@ export function sendJob(at, original) {
     return task.value === shownTask ? kept : headersForAnotherTask(kept);
   }
 
-  async function send(close) {
+  async function send(values, close) {
     const event = {
       key: original && key.value === shownKey ? original.key : key.value.trim() || undefined,
       content_type: original ? original.content_type : contentTypeOf(payload.value),
@@ -72,12 +78,13 @@ export function sendJob(at, original) {
       other_headers: original?.other_headers,
       base64: bytes.toBase64(readPayload()),
     };
-    const query = task.value.trim() && `?${new URLSearchParams({task: task.value.trim()})}`;
+    const query = new URLSearchParams({...(task.value.trim() && {task: task.value.trim()}), ...timingOf(values)});
     const topic = at.split('/consumer-groups/')[0];
     const reply = await postOnce(
-      `${topic}/events${query}`,
+      `${topic}/events${query.size > 0 ? `?${query}` : ''}`,
       {events: [event]},
-      {headers: {'Content-Type': 'application/vnd.keptlog.events+json'}},
+      // The time "now" differs between two tries, so they are compared as they were typed.
+      {headers: {'Content-Type': 'application/vnd.keptlog.events+json'}, content: [topic, values]},
     );
     const [receipt] = reply.data.confirmations;
     close();
@@ -92,9 +99,10 @@ export function sendJob(at, original) {
         h(
           'p',
           {},
-          original && 'This makes a new job with the same headers, and leaves the old job as it is. ',
+          original && 'This makes a new job with the same headers. ',
           'Every queue and group of the topic gets the new job.',
         ),
+        original && batchWarning(original),
         h(
           'div',
           {class: 'row'},
@@ -102,11 +110,33 @@ export function sendJob(at, original) {
           field('Key', key, 'Such as the customer. It can be empty.'),
         ),
         field(isBinary ? 'Payload in hex' : 'Payload', payload),
+        timing.delivery,
+        h('details', {open: timing.skips}, h('summary', {}, 'Skipping the job'), timing.skipping),
       ],
       'Send',
-      () => send(close),
+      (values) => send(values, close),
       {extra: [button('Cancel', close)], label: title},
     ),
+  );
+}
+
+/**
+ * A batch is sent in one request, so no later job can join it.
+ * @param {object} job
+ */
+function batchWarning({job_options: options, last_job: last}) {
+  if (options?.batch_jobs !== undefined) {
+    const others = format.plural(options.batch_jobs, 'other job');
+    const text = `This is the last job of a batch with ${others}. The new job has no batch, so it waits for none of them, and does not get their results.`;
+    return h('p', {class: 'reason'}, text);
+  }
+  return (
+    last !== undefined &&
+    h(
+      'p',
+      {class: 'reason'},
+      'This job belongs to a batch, but the new job does not. The batch’s last job does not wait for it, and does not get its result.',
+    )
   );
 }
 

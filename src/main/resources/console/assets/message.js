@@ -79,9 +79,10 @@ export function userHeaders(headers) {
   );
 }
 
-/** A message as a line of JSON, in the form of `keptlog tail -o json`. */
-export function messageJson({partition, offset, header, payload: encoded, user_headers: headers}) {
+/** A message as a line of JSON, with the members of `keptlog tail -o json`, and those of its event: the key, the content type, all headers and a job's options. */
+export function messageJson({partition, offset, header, payload: encoded, user_headers: headers, event}) {
   return {
+    ...event,
     partition_id: Number(partition),
     offset: BigInt(offset),
     timestamp: BigInt(header.timestamp),

@@ -45,6 +45,7 @@ export async function saveWithLosses(at, shown, typed, closeForm, save) {
         },
       ];
     },
+    checksItself: true,
     act: save,
   });
 }

@@ -9,6 +9,7 @@ import {roleRows} from './role-rows.js';
  * @typedef {object} PermissionFields
  * @property {HTMLElement[]} nodes
  * @property {() => object} chosen returns the permissions of a new user, as the API takes them
+ * @property {() => string[]} removed returns the labels of the fields from which the user has taken a permission
  * @property {(at: string) => Promise<boolean>} save saves what was changed for the user with this path
  */
 
@@ -23,16 +24,26 @@ export function permissionFields(permissions, nameOf) {
   const boxes = globalBoxes(permissions?.global);
   const ticked = ([key]) => [key, boxes.elements.namedItem(`may.${key}`)?.checked === true];
   const read = () => ({...Object.fromEntries(EVERYWHERE.map(ticked)), ...rows.read()});
+  const labelOf = (name) => EVERYWHERE.find(([key]) => key === name)?.[1] ?? rows.labelOf(name) ?? placeName(name);
+  const removed = () => {
+    const now = read();
+    const isKept = ([name, had]) =>
+      Array.isArray(had) ? had.every((one) => now[name]?.includes(one)) : !had || now[name];
+    return Object.entries(asFields(permissions))
+      .filter((entry) => !isKept(entry))
+      .map(([name]) => labelOf(name));
+  };
   const editable = (at) => ({
     at,
     to: `${at}/permissions`,
     fieldsOf: (user) => asFields(user.permissions),
-    labelOf: (place) => rows.labelOf(place) ?? placeName(place),
+    labelOf,
     bodyOf: (changes, latest) => ({permissions: asPermissions({...latest, ...changes})}),
   });
   return {
     nodes: [rows.node, boxes],
     chosen: () => asPermissions(read()),
+    removed,
     save: (at) => saveChanges(editable(at), asFields(permissions), read()),
   };
 }

@@ -52,6 +52,7 @@ export async function saveWithRetention(at, options, closeForm, save) {
     name: topic.name,
     verb: 'Save',
     load: async () => effectsOf(await preview()),
+    checksItself: true,
     act: save,
   });
 }

@@ -2,8 +2,10 @@
 // The dialogs that create, edit and delete a schedule.
 import {get, path, remove} from './api.js';
 import {confirmDanger} from './confirmation.js';
+import {declaredWarning} from './declared.js';
 import {h} from './dom.js';
 import {createOnly, saveChanges} from './edits.js';
+import {withLineEndsOf} from './line-ends.js';
 import {button, dialog, field, form, input, notice} from './ui.js';
 
 /** @typedef {import('./schedule-table.js').Schedule} Schedule */
@@ -35,11 +37,12 @@ export function editSchedule(at, old, refresh) {
     .map(([name, value]) => `${name}=${value}`)
     .join('\n');
   const [payloadBox, headersBox] = [lines('payload', old?.payload ?? '', true), lines('headers', headers, false)];
-  // A text area changes line ends, so only what was edited is taken from it.
-  const [shownPayload, shownHeaders] = [payloadBox.value, headersBox.value];
+  // The lines cannot show every header exactly, so they are read only if they were edited.
+  const shownHeaders = headersBox.value;
   dialog(title, (close) =>
     form(
       [
+        declaredWarning(old?.declared_by, 'this schedule'),
         !old && field('Name', input('name', {required: true})),
         field(
           LABELS.cron,
@@ -83,7 +86,7 @@ export function editSchedule(at, old, refresh) {
           task: values.task.trim() || null,
           unique: Boolean(values.unique),
           key: values.key || null,
-          payload: old && payloadBox.value === shownPayload ? old.payload : payloadBox.value,
+          payload: withLineEndsOf(old?.payload ?? '', payloadBox.value),
           headers: old && headersBox.value === shownHeaders ? old.headers : parseHeaders(headersBox.value),
         };
         await (old

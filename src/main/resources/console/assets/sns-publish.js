@@ -70,8 +70,8 @@ export function publishDialog(at, topic, changed) {
   const row = [field('Subject', input('subject'))];
   if (topic.name.endsWith('.fifo')) {
     row.push(
-      field('Message group', input('group_id', {required: true})),
-      field('Deduplication ID', input('deduplication_id')),
+      field('Message group', input('group_id', {required: true, data: {members: 'MessageGroupId'}})),
+      field('Deduplication ID', input('deduplication_id', {data: {members: 'MessageDeduplicationId'}})),
     );
   }
   const fields = [

@@ -2,9 +2,10 @@
 // The parts that pages are made of.
 import {cutNote} from './cut-note.js';
 import {fill, h, icon, uniqueId} from './dom.js';
-import {adviceFor, labelOf, withLabels} from './error-text.js';
+import {adviceFor, isOwnDoing, labelOf, messageOf} from './error-text.js';
 import {ICONS} from './icons.js';
 import {withVisibleSpaces} from './name-text.js';
+import {recall, remember} from './page-state.js';
 import {isBusy, onPress, whileBusy} from './presses.js';
 
 const NOTICE_MILLIS = 6_000;
@@ -83,12 +84,26 @@ export function listByName(caption, columns, rows, nameOf = (row) => row.name, s
   const sorted = rows.toSorted((a, b) => compare(nameOf(a), nameOf(b)));
   const list = h('div', {}, table(caption, columns, sorted, style));
   const status = h('p', {class: 'hint', role: 'status'});
-  const filter = ({target}) => {
-    const found = sorted.filter((row) => nameOf(row).toLowerCase().includes(target.value.trim().toLowerCase()));
+  const filter = () => {
+    const found = sorted.filter((row) => nameOf(row).toLowerCase().includes(wanted.value.trim().toLowerCase()));
     status.textContent = `${found.length} of ${rows.length} ${caption.toLowerCase()}`;
     fill(list, found.length > 0 && table(caption, columns, found, style));
   };
-  return card(null, rows.length > UNFILTERED_MAX && h('div', {class: 'list-head'}, field('Name contains', input('filter', {type: 'search', on: {input: filter}})), status), list);
+  const wanted = filterInput(caption, filter);
+  if (wanted.value !== '') {
+    filter();
+  }
+  return card(null, (rows.length > UNFILTERED_MAX || wanted.value !== '') && h('div', {class: 'list-head'}, field('Name contains', wanted), status), list);
+}
+
+/** The filter of a list, which still has its text after Back. `list` tells the lists of one page apart. */
+export function filterInput(list, changed) {
+  const element = input('filter', {type: 'search', value: recall(list)});
+  element.addEventListener('input', () => {
+    changed();
+    remember(list, element.value);
+  });
+  return element;
 }
 
 /** A labelled control with its explanation. */
@@ -101,10 +116,10 @@ export function field(label, control, hint) {
   return h('div', {class: 'field'}, h('label', {htmlFor: control.id}, label), control, hint && h('p', {class: 'hint', id: hintId}, hint));
 }
 
-/** A field of the type text drops the spaces at its ends when the user has edited it, unless it is `verbatim`. */
+/** A field of the type text or search drops the spaces at its ends when the user has edited it, unless it is `verbatim`. */
 export function input(name, {verbatim = false, ...properties} = {}) {
   const element = h('input', {name, type: 'text', autocomplete: 'off', spellcheck: 'false', ...properties});
-  if (element.type === 'text' && !verbatim) {
+  if (['text', 'search'].includes(element.type) && !verbatim) {
     element.addEventListener('change', () => {
       element.value = element.value.trim();
     });
@@ -149,27 +164,31 @@ export function choice(legend, name, options, value) {
  * @param sentFrom the form whose request has failed. The message then names its fields by their labels
  */
 export function errorBox(error, sentFrom) {
-  const message = sentFrom && error.status > 0 ? withLabels(error.message, sentFrom) : error.message;
-  const label = sentFrom && error.status !== 404 && labelOf(sentFrom, error.field);
+  const message = messageOf(error, sentFrom);
+  const label = sentFrom && error.status !== 404 && labelOf(error, sentFrom, error.field);
   const hint = adviceFor(error);
   const code = error.code ? ` (${error.code}${error.status > 0 ? `, ${error.status}` : ''})` : '';
   return h(
     'div',
     {class: 'error', role: 'alert'},
     icon(ICONS.warn),
-    h('div', {}, h('p', {}, message, h('span', {class: 'quiet'}, code)), label && !message.includes(`“${label}”`) && h('p', {class: 'quiet'}, `Field: ${label}`), hint && h('p', {class: 'quiet'}, hint)),
+    h('div', {}, isOwnDoing(error) && h('p', {}, h('strong', {}, 'Your earlier try has probably succeeded, although its reply was lost.')), h('p', {}, message, h('span', {class: 'quiet'}, code)), label && !message.includes(`“${label}”`) && !message.startsWith(`${label}: `) && h('p', {class: 'quiet'}, `Field: ${label}`), hint && h('p', {class: 'quiet'}, hint)),
   );
 }
 
 /**
  * A form that sends once at a time and shows what went wrong above its buttons, or in a notice if the user has left it meanwhile.
+ * It remembers a try whose reply was lost, so that no later error or notice claims that nothing has happened.
  *
- * @param submit gets the values by name; its promise says when it is over
+ * @param submit gets the values by name, and whether such a try came before; its promise says when it is over
  */
 export function form(fields, submitText, submit, {extra = [], kind = 'primary', label} = {}) {
   const problem = h('div', {class: 'problem'});
   const send = button(submitText, null, {kind, type: 'submit'});
   const element = h('form', {novalidate: true, 'aria-label': label}, fields, problem, h('div', {class: 'actions'}, send, extra));
+  let followsLostTry = false;
+  // A user who gives up must not return to a page that shows the state before the lost try.
+  const reloadPage = () => followsLostTry && !isBusy(send) && dispatchEvent(new HashChangeEvent('hashchange'));
   element.addEventListener('submit', async (event) => {
     event.preventDefault();
     if (isBusy(send)) {
@@ -184,8 +203,14 @@ export function form(fields, submitText, submit, {extra = [], kind = 'primary', 
     }
     fill(problem);
     try {
-      await whileBusy(send, () => submit(Object.fromEntries(new FormData(element)), element));
+      await whileBusy(send, () => submit(Object.fromEntries(new FormData(element)), followsLostTry));
+      followsLostTry = false;
     } catch (e) {
+      e.followsLostTry = followsLostTry;
+      if (e.isInDoubt && !e.isSafeToRepeat) {
+        followsLostTry = true;
+        element.closest('dialog')?.addEventListener('close', reloadPage);
+      }
       if (element.isConnected) {
         fill(problem, errorBox(e, element));
         problem.scrollIntoView({block: 'nearest'});
@@ -229,7 +254,7 @@ export function notice(text, tone = 'good') {
 }
 
 function errorNotice(error) {
-  notice([error.message, adviceFor(error), error.code && `(${error.code})`].filter(Boolean).join(' '), 'bad');
+  notice([messageOf(error), adviceFor(error), error.code && `(${error.code})`].filter(Boolean).join(' '), 'bad');
 }
 
 /** @param what for the notice: payload, token */

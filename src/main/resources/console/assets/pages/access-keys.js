@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {confirmDanger, stillThere} from '../confirmation.js';
 import {h} from '../dom.js';
+import {expiryCell} from '../expiry.js';
 import {ICONS} from '../icons.js';
 import {withVisibleSpaces} from '../name-text.js';
 import {readOwner} from '../owner.js';
@@ -21,7 +22,7 @@ export async function accessKeysPage({params, signal, again}) {
     ['Stream', (key) => key.stream],
     ['Key ID', (key) => h('span', {class: 'verbatim'}, key.access_key_id)],
     ['Created (UTC)', (key) => minutes(key.created_at)],
-    ['Expires (UTC)', (key) => (key.expiry_at === undefined ? 'never' : minutes(key.expiry_at))],
+    ['Expires (UTC)', expiryCell],
     [
       '',
       (key) =>

@@ -5,7 +5,7 @@ import {cutNote} from '../cut-note.js';
 import {h, update} from '../dom.js';
 import {repeat} from '../repeat.js';
 import {schedulesTable} from '../schedule-table.js';
-import {card, empty, errorBox, field, heading, input} from '../ui.js';
+import {card, empty, errorBox, field, filterInput, heading} from '../ui.js';
 
 const REFRESH_EVERY_MILLIS = 5_000;
 /** Longer lists get a filter. */
@@ -14,7 +14,7 @@ const UNFILTERED_MAX = 10;
 /** @param {{signal: AbortSignal}} page */
 export async function allSchedulesPage({signal}) {
   const [stale, list] = [h('div', {}), h('div', {class: 'schedules'})];
-  const wanted = input('filter', {type: 'search', on: {input: show}});
+  const wanted = filterInput('Schedules', show);
   const filter = h('div', {class: 'list-head'}, field('Name or topic contains', wanted));
   let reply = await get('/schedules', {signal});
 

@@ -22,7 +22,10 @@ export async function inboxesPage({params, signal, again}) {
   const frame = await readTopic(params, signal);
   const at = `${frame.at}/inboxes`;
   const inboxes = await get(at, {signal});
-  const create = button('Create inbox', () => createInbox(at, again), {kind: 'primary', picture: ICONS.plus});
+  const create = button('Create inbox', () => createInbox(at, frame.topic, again), {
+    kind: 'primary',
+    picture: ICONS.plus,
+  });
   const columns = [
     ['Name', (inbox) => h('span', {class: 'strong'}, withVisibleSpaces(inbox.name))],
     ['Settings', (inbox) => (inbox.dropped ? pill('switched off by its file', 'warn') : settings(inbox))],
@@ -87,9 +90,11 @@ function refusal({last_refusal: last}) {
 
 /**
  * @param {string} at
+ * @param {object} topic
  * @param {() => void} again
  */
-function createInbox(at, again) {
+function createInbox(at, topic, again) {
+  const kept = format.retention(topic.options.idempotency_window.value);
   dialog('Create an inbox', (close) =>
     form(
       [
@@ -97,7 +102,7 @@ function createInbox(at, again) {
         field(
           'ID from',
           input('id_from'),
-          'A header such as X-GitHub-Delivery, or a JSON pointer such as /id. A repeat with the same ID is stored only once.',
+          `A header such as X-GitHub-Delivery, or a JSON pointer such as /id. A repeat with the same ID is recognised for ${kept}, and stored again after that. If the sender retries for longer, raise “Idempotency window” on the tab Settings.`,
         ),
         field(
           'Key from',

@@ -54,7 +54,7 @@ export function loginPage({reason, done, theme, choice}) {
       h('p', {class: 'note'}, 'Log in to the message log.'),
       reason && h('p', {class: 'reason', role: 'status'}, reason),
       choice ? userChoice(choice, done) : [issuerButtons(), byName, h('details', {}, h('summary', {}, 'Use a personal access token instead'), byToken)],
-      h('p', {class: 'hint'}, 'First start? The user is iggy, and the server’s log names the file with its password.'),
+      h('p', {class: 'hint'}, 'First start? The server’s log names the first user, and the file with its password unless you have set one.'),
       h('div', {class: 'actions centred'}, theme, h('a', {class: 'quiet-button', href: 'swagger-ui.html'}, 'API reference'))),
   );
 }

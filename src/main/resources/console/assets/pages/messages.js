@@ -253,7 +253,7 @@ function downloads(frame, shown, newestFirst, extent) {
   const events = () => (newestFirst ? shown.toReversed() : shown).map((m) => stringify(asEvent(m)));
   return [
     saver('Download', 'Download the messages below as events that can be sent again', 'events.json', () => `{"events":[\n${events().join(',\n')}\n]}\n`),
-    saver('JSON lines', 'Download the messages below as keptlog tail -o json prints them', 'jsonl', () => shown.map((m) => `${stringify(messageJson(m))}\n`).join('')),
+    saver('JSON lines', 'Download the messages below, one on each line, with their keys and headers', 'jsonl', () => shown.map((m) => `${stringify(messageJson(m))}\n`).join('')),
   ];
 }
 

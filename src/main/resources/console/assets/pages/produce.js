@@ -6,6 +6,8 @@ import {ApiError, get} from '../api.js';
 import {fill, h} from '../dom.js';
 import {eventHeader, headersOf, valueText} from '../event.js';
 import {ICONS} from '../icons.js';
+import {timingFields, timingOf} from '../job-timing.js';
+import {withLineEndsOf} from '../line-ends.js';
 import {postOnce, wasStoredBefore} from '../post-once.js';
 import {partitionOptions, readTopic, topicFrame} from '../topic-frame.js';
 import {button, card, choice, empty, facts, field, form, input, pill, select} from '../ui.js';
@@ -63,9 +65,7 @@ function produceForm(frame, receipt, original) {
   const content = original === null ? new Uint8Array() : bytes.fromBase64(original.payload);
   const isText = bytes.kindOf(content) !== 'hex';
   const payload = h('textarea', {name: 'payload', rows: 5, required: original === null || content.length > 0, spellcheck: 'false', value: isText ? bytes.textOf(content) : bytes.hex(content)});
-  // A text area drops carriage returns, so an unedited copy is sent from the original bytes.
-  const unedited = payload.value;
-  const read = (as) => (isText && as === 'text' && payload.value === unedited ? content : READERS[as](payload.value));
+  const read = (as) => READERS[as](isText ? withLineEndsOf(bytes.textOf(content), payload.value) : payload.value);
   const copied = original === null ? [] : headersOf(original);
   const headers = h('div', {class: 'header-rows'}, copied.map(headerRow));
   const copiedKey = original?.event.key;
@@ -75,6 +75,7 @@ function produceForm(frame, receipt, original) {
   const readKey = () => (copiedKey !== undefined && key.value === uneditedKey ? (original.key ?? '') : bytes.toBase64(bytes.utf8(key.value)));
   const partition = select('partition', partitionOptions(frame.topic), original?.partition ?? '0');
   const kind = select('kind', [['partition_id', 'A partition'], ['balanced', 'Any partition'], ['messages_key', 'The partition of a key']], copiedKey === undefined ? 'partition_id' : 'messages_key');
+  const timing = timingFields(original?.event);
   const partitionField = field('Partition', partition);
   const keyField = field('Key', key, 'Messages with the same key go to the same partition.');
   const adapt = () => {
@@ -83,20 +84,17 @@ function produceForm(frame, receipt, original) {
   };
   kind.addEventListener('change', adapt);
   // Jobs of one name meet only within a partition, so a name must be able to choose it.
-  const name = (member) => {
-    const control = input(member, {placeholder: 'no name'});
-    control.addEventListener('input', () => {
-      kind.value = kind.value === 'partition_id' ? 'balanced' : kind.value;
-      adapt();
-    });
-    return control;
+  const followName = ({target}) => {
+    kind.value = target.name !== 'expires' && target.value !== '' && kind.value === 'partition_id' ? 'balanced' : kind.value;
+    adapt();
   };
-  adapt();
+  const skipping = h('details', {open: timing.skips, on: {input: followName}}, h('summary', {}, 'Skipping the job'), timing.skipping);
+  skipping.querySelectorAll('input').forEach((target) => followName({target}));
   return form(
     [
       field('Payload', payload),
       h('div', {class: 'row'}, field('Format', select('as', [['text', 'Text'], ['hex', 'Hex'], ['base64', 'Base64']], isText ? 'text' : 'hex')), field('Send to', kind), partitionField, keyField),
-      field('Deliver later', input('deliver_after', {placeholder: 'at once'}), 'No group gets it earlier. A delay such as 15m, or a time in UTC such as 2026-12-31 10:00.'),
+      timing.delivery,
       choice('Acknowledgement', 'level', levels(frame), 'topic'),
       h(
         'details',
@@ -107,14 +105,7 @@ function produceForm(frame, receipt, original) {
         button('Add header', () => headers.appendChild(headerRow()).querySelector('input').focus(), {picture: ICONS.plus, kind: 'small', 'data-repeatable': true}),
         field('Message ID', input('id', {placeholder: 'chosen by the server'}), 'A UUID or a number. Consumers can use it to detect duplicates.'),
       ),
-      h(
-        'details',
-        {},
-        h('summary', {}, 'Skipping the job'),
-        field('Expires', input('expires', {placeholder: 'never'}), 'Groups skip the job if it has not begun this long after it was due, such as 10m.'),
-        field('Unique', name('unique'), 'Groups skip the job if one of the same task, key and name waits for its first run. Without a key, the name chooses the partition.'),
-        field('Replace', name('replace'), 'The same, but groups skip the older job.'),
-      ),
+      skipping,
     ],
     'Send',
     (values) => {
@@ -172,7 +163,7 @@ async function send(frame, values, payload, headers, receipt) {
     user_headers: rows.length === 0 ? undefined : rows.map(([key, value]) => ({key, value})),
   };
   const began = performance.now();
-  const ofJob = {...deliveryTime(values.deliver_after.trim()), ...Object.fromEntries(['expires', 'unique', 'replace'].map((name) => [name, values[name].trim()]).filter(([, text]) => text !== ''))};
+  const ofJob = timingOf(values);
   const query = String(new URLSearchParams({...ofJob, ...(values.level === 'none' ? {ack: 'none'} : {})}));
   const request = Object.keys(ofJob).length > 0 || needsEvent(values, message) ? eventRequest(values, message) : {route: 'messages', body: {partitioning: partitioning(values), messages: [message]}};
   const reply = await postOnce(`${frame.at}/${request.route}${query && `?${query}`}`, request.body, {
@@ -182,18 +173,6 @@ async function send(frame, values, payload, headers, receipt) {
   });
   fill(receipt, shown(frame, reply, (performance.now() - began) / 1000));
   receipt.scrollIntoView({block: 'nearest'});
-}
-
-/** The query parameter for a typed time or delay; null for none. The server reads a delay, so that it counts by the server's clock. */
-function deliveryTime(typed) {
-  if (!/^(\d{4}-|\d{10}|now$)/.test(typed)) {
-    return typed === '' ? null : {deliver_after: typed.replace(/^in /i, '')};
-  }
-  const micros = format.microsOf(typed);
-  if (micros === null) {
-    throw new Error(`"${typed}" is not a date and time. Examples: 2026-12-31 10:00, 15m.`);
-  }
-  return {deliver_at: format.rfc3339(micros)};
 }
 
 /** Whether it has something that Iggy's form of a message cannot carry. Only that form keeps the types of headers. */

@@ -6,6 +6,7 @@ import {confirmDanger} from '../confirmation.js';
 import {effectsOnTopic} from '../deletion-effects.js';
 import {h} from '../dom.js';
 import {saveChanges} from '../edits.js';
+import {Outdated} from '../error-text.js';
 import {ICONS} from '../icons.js';
 import {limitsInWords, saveWithRetention} from '../retention.js';
 import {go} from '../router.js';
@@ -58,8 +59,9 @@ function danger({stream, topic, at}, again) {
       load: () => effectsOnTopic(stream.id, topic.id, false),
       name: topic.name,
       verb: 'Purge',
-      act: async () => {
-        await remove(`${at}/purge`);
+      tagged: {at, changed: 'the topic was purged'},
+      act: async (values, headers) => {
+        await remove(`${at}/purge`, {headers});
         notice('The topic was purged.');
         again();
       },
@@ -100,7 +102,7 @@ function addPartitions({topic, at}, again) {
         if (present !== known) {
           known = present;
           again();
-          throw new Error(`The topic now has ${format.plural(present, 'partition')}. Press Add again if you want more.`);
+          throw new Outdated(`The topic now has ${format.plural(present, 'partition')}. Press Add again if you want more.`);
         }
         const body = {partitions_count: Number(values.partitions_count)};
         const warning = limitsInWords(latest) === '' ? '' : await warningOfAdding(at, body);

@@ -94,8 +94,9 @@ function purgeButton(stream, again) {
       text: 'This deletes the messages of all topics in this stream, and the stored offsets of all consumers. The topics stay. This cannot be undone.',
       name: stream.name,
       verb: 'Purge',
-      act: async () => {
-        await remove(path`/streams/${stream.id}/purge`);
+      tagged: {at: path`/streams/${stream.id}`, changed: 'the stream was purged, or its topics have changed,'},
+      act: async (values, headers) => {
+        await remove(path`/streams/${stream.id}/purge`, {headers});
         notice('The stream was purged.');
         again();
       },

@@ -4,6 +4,7 @@ import * as format from '../format.js';
 import {get, path, post, remove} from '../api.js';
 import {confirmDanger, stillThere} from '../confirmation.js';
 import {h} from '../dom.js';
+import {expiryCell, hasExpired} from '../expiry.js';
 import {ICONS} from '../icons.js';
 import {withVisibleSpaces} from '../name-text.js';
 import {readOwner} from '../owner.js';
@@ -32,7 +33,7 @@ export async function tokensPage({params, signal, again}) {
             'Tokens',
             [
               ['Name', (t) => h('span', {class: 'strong'}, withVisibleSpaces(t.name))],
-              ['Expires (UTC)', (t) => (t.expiry_at === null || t.expiry_at === undefined ? 'never' : format.time(t.expiry_at).slice(0, 16))],
+              ['Expires (UTC)', expiryCell],
               ['', (t) => button('Delete', () => deleteToken(at, t.name, again), {kind: 'quiet-button', 'aria-label': `Delete: ${t.name}`})],
             ],
             tokens,
@@ -49,7 +50,7 @@ export async function tokensPage({params, signal, again}) {
 function createToken(at, again) {
   dialog('Create a token', (close) =>
     form(
-      [field('Name', input('name', {required: true}), 'For example the name of the application. 3 to 30 bytes; letters outside of ASCII take two or more.'), field('Expires after', select('days', EXPIRES, '90'))],
+      [field('Name', input('name', {required: true}), 'For example the name of the application. 3 to 30 bytes; letters outside of ASCII take two or more.'), field('Expires after', select('days', EXPIRES, '90', {data: {members: 'expiry'}}))],
       'Create',
       async (values) => {
         const made = await post(at, {name: values.name, expiry: BigInt(values.days) * DAY_MICROS});
@@ -79,8 +80,9 @@ function deleteToken(at, name, again) {
     name,
     verb: 'Delete',
     load: async () => {
-      const {expiry_at: expiry} = stillThere(await get(at), name);
-      return {kind: `expiry ${expiry}`, text: expiry ? `It is valid until ${format.created(expiry)}.` : 'It has no expiry.'};
+      const token = stillThere(await get(at), name);
+      const expiry = token.expiry_at;
+      return {kind: `expiry ${expiry}`, text: expiry ? `It ${hasExpired(token) ? 'expired at' : 'is valid until'} ${format.created(expiry)}.` : 'It has no expiry.'};
     },
     act: async () => {
       await remove(at + path`/${name}`);

@@ -2,6 +2,7 @@
 // One user: permissions, status and password.
 import * as format from '../format.js';
 import {get, path, put} from '../api.js';
+import {confirmDanger, listed} from '../confirmation.js';
 import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {identitiesCard} from '../identities.js';
@@ -46,20 +47,31 @@ export async function userPage({params, signal, again}) {
       ),
       changeable && card(
         'Permissions',
-        root ? h('p', {class: 'hint'}, 'The first user always has every permission and can’t be restricted, deactivated or deleted.') : permissionsForm(at, permissionFields(user.permissions, nameOf), again),
+        root ? h('p', {class: 'hint'}, 'The first user always has every permission and can’t be restricted, deactivated or deleted.') : permissionsForm(at, user.id === currentUser().id, permissionFields(user.permissions, nameOf), again),
       ),
       !root && identitiesCard(at, user, changeable, again),
     ),
   };
 }
 
-function permissionsForm(at, fields, again) {
+function permissionsForm(at, isOwn, fields, again) {
   const save = async () => {
     await fields.save(at);
     notice('The permissions were saved.');
     await again();
   };
-  return form(fields.nodes, 'Save permissions', save, {label: 'Permissions'});
+  const submit = () => {
+    const names = isOwn ? fields.removed() : [];
+    return names.length === 0 ? save() : confirmDanger({
+      title: 'Remove your own permissions',
+      text: 'This is your own user. You can grant only permissions that you have, so you may need another administrator to undo this.',
+      verb: 'Remove',
+      load: async () => ({text: `This removes or lowers ${listed(names.map((name) => `“${name}”`))}.`}),
+      checksItself: true,
+      act: save,
+    });
+  };
+  return form(fields.nodes, 'Save permissions', submit, {label: 'Permissions'});
 }
 
 async function activate(at, user, again) {

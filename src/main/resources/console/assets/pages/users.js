@@ -6,6 +6,7 @@ import {h} from '../dom.js';
 import {ICONS} from '../icons.js';
 import {identityFields, typedIdentity} from '../identities.js';
 import {withVisibleSpaces} from '../name-text.js';
+import {newPasswordFields} from '../password-dialogs.js';
 import {permissionFields} from '../permission-form.js';
 import {may} from '../permissions.js';
 import {go} from '../router.js';
@@ -35,7 +36,7 @@ function createUser() {
     form(
       [
         field('Name', input('username', {required: true, ...NOT_AN_ID}), '3 to 50 bytes. Letters outside of ASCII take two or more.'),
-        field('Password', input('password', {type: 'password', autocomplete: 'new-password'}), '3 to 100 bytes. A user with an identity needs none.'),
+        newPasswordFields('Password', 'password', '3 to 100 bytes. A user with an identity needs none.', false),
         h('details', {}, h('summary', {}, 'Outside identity'), identityFields(false)),
         permissions.nodes,
       ],

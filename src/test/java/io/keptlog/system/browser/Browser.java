@@ -256,6 +256,11 @@ final class Browser implements AutoCloseable {
         });
     }
 
+    void typeNewPassword(String name, String password) {
+        type(name, password);
+        type("repeat", password);
+    }
+
     /** Opens every message in the list, without looking whether it is behind something. */
     void openMessages() {
         driver.executeScript(

@@ -39,7 +39,7 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.find("h1", "Users");
         browser.button("Create user");
         browser.type("username", "reader");
-        browser.type("password", "first password");
+        browser.typeNewPassword("password", "first password");
         browser.click("dialog input[name='may.read_streams']");
         browser.button("dialog", "Create");
         browser.find("h1", "reader");
@@ -56,7 +56,7 @@ class ConsoleAccessIT extends ConsoleFixture {
         browser.awaitText(".facts", "read streams, manage jobs");
         client.get("/users/reader").has("/permissions/global/manage_jobs", true);
         browser.button("Reset password");
-        browser.type("next", "second password");
+        browser.typeNewPassword("next", "second password");
         browser.button("dialog", "Reset");
         browser.awaitGone("dialog");
         own.get("/users").expect(401);

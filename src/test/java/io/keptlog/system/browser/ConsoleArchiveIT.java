@@ -54,6 +54,7 @@ class ConsoleArchiveIT {
                         directory.resolve("heir").toString());
                 try (ServerProcess heir = start("heir", url, lost.port())) {
                     showsTheRestore(browser, group);
+                    purgesOnce(browser, heir.client());
 
                     minio.close();
                     heir.client().produce(TOPIC, 0, "not archived");
@@ -125,6 +126,14 @@ class ConsoleArchiveIT {
         browser.awaitText("dialog", "Retention then deletes the restored messages");
         browser.button("dialog", "Mark as resolved");
         browser.find(".pill", "no open reports");
+    }
+
+    private static void purgesOnce(Browser browser, Client client) {
+        long id = client.createTopic("shop", "drafts", 1, "persisted").path("id").asLong();
+        ConsoleStepsIT.purgeWithALostReply(browser, client, "/streams/0/topics/" + id, false);
+        browser.button("dialog", "Cancel");
+        browser.page("/archive");
+        browser.awaitText(".tile", "All messages are archived.");
     }
 
     private static void showsThatTheBucketIsAway(Browser browser) {

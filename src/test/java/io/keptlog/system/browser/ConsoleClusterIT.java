@@ -37,8 +37,22 @@ class ConsoleClusterIT {
                         Browser.open(URI.create(cluster.addresses.getFirst()).getPort())) {
             shows(browser, cluster.brokers.getFirst());
             countsTheJobsOfAllBrokers(browser, cluster.brokers);
+            actsOnlyOnWhatWasShown(browser, cluster.brokers.getLast());
             followsAFailover(browser, cluster);
         }
+    }
+
+    /** The colleague uses another broker than the browser. */
+    private static void actsOnlyOnWhatWasShown(Browser browser, Client colleague) {
+        String topic = colleague.newTopic(1);
+        WorkGroup group = WorkGroup.create(colleague, topic, "").fill("ada");
+        group.say(group.claim("wait=30s"), "release", "{'outcome': 'reject'}").expect(200);
+        ConsoleStepsIT.skipWhatAColleagueHasRetried(browser, group);
+        ConsoleStepsIT.purgeWithALostReply(browser, colleague, topic, false);
+        browser.button("dialog", "Cancel");
+        colleague.delete(topic.replaceAll("/topics.*", "")).expect(204);
+        browser.page("/");
+        browser.reload();
     }
 
     /** Nobody reloads a page. */

@@ -56,7 +56,7 @@ class ConsoleEveryButtonIT extends ConsoleFixture {
         browser.click("main a", "Your password and permissions");
         open("main", "Change password");
         browser.type("current", "a word");
-        browser.type("next", "another word");
+        browser.typeNewPassword("next", "another word");
         confirm("Change", "PUT /users/\\d+/password");
         write("header", "Log out", "DELETE /users/logout");
 
@@ -259,13 +259,13 @@ class ConsoleEveryButtonIT extends ConsoleFixture {
         browser.page("/users");
         open("main", "Create user");
         browser.type("username", name);
-        browser.type("password", "a word");
+        browser.typeNewPassword("password", "a word");
         confirm("Create", "POST /users");
         browser.find("h1", name);
         browser.click("[name='may.read_users']");
         write("main", "Save permissions", "PUT .*/permissions");
         open("main", "Reset password");
-        browser.type("next", "another word");
+        browser.typeNewPassword("next", "another word");
         confirm("Reset", "POST .*/password/reset");
         open("main", "Add identity");
         browser.type("issuer", ISSUER);

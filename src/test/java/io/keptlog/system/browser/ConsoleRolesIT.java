@@ -122,7 +122,7 @@ class ConsoleRolesIT extends ConsoleFixture {
         browser.page("/users");
         browser.button("Create user");
         browser.type("username", name);
-        browser.type("password", "a word");
+        browser.typeNewPassword("password", "a word");
         addRow(1, placeOf(mails), "worker");
         assertThat(options("grant.1.place"))
                 .containsExactly("Choose…", "The whole stream", "Queue mails", "Queue payroll");
@@ -275,7 +275,7 @@ class ConsoleRolesIT extends ConsoleFixture {
         browser.page("/users/" + name);
 
         browser.button("Reset password");
-        browser.type("next", "a new word");
+        browser.typeNewPassword("next", "a new word");
         look("reset-password");
         browser.button("dialog", "Reset");
 
@@ -287,7 +287,7 @@ class ConsoleRolesIT extends ConsoleFixture {
         assertThat(browser.all("main button").stream().map(WebElement::getText)).doesNotContain("Reset password");
         browser.button("Change password");
         browser.type("current", "not it");
-        browser.type("next", "second password");
+        browser.typeNewPassword("next", "second password");
         browser.button("dialog", "Change");
         browser.awaitText("dialog [role=alert]", "password is wrong");
         browser.type("current", "a word");

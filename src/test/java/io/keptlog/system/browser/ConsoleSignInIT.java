@@ -44,6 +44,8 @@ class ConsoleSignInIT extends ConsoleFixture {
             browser.awaitTrue("return location.search === ''");
             browser.page("/groups");
             browser.awaitText(".empty", "No queues that you may see");
+            ConsoleStepsIT.tryToRemoveOwnManageUsers(browser, own.client(), "admins");
+            browser.button("dialog", "Cancel");
             createViewers();
             own.client().get("/users/viewers").has("/identities/0/claims/sub", "ann");
 

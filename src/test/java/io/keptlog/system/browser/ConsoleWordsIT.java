@@ -36,7 +36,7 @@ class ConsoleWordsIT extends ConsoleFixture {
         browser.page("/users");
         browser.button("Create user");
         browser.type("username", name + " ");
-        browser.type("password", " a word ");
+        browser.typeNewPassword("password", " a word ");
         browser.button("dialog", "Create");
         browser.find("h1", name);
         client.as(name, " a word ").get("/users/me").has("/username", name);
