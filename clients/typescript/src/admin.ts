@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls for an application's admin page. Each needs only the permission manage_jobs.
+import { type Duration, millis } from "./duration.js";
 import { lookUp } from "./job.js";
 import { checkName, checkOptions } from "./options.js";
 import { writeCancelName } from "./outbox/calls.js";
@@ -7,7 +8,7 @@ import { throughOutbox } from "./outbox/writer.js";
 import type { TransactionOptions } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { dateOf, type JobState, type JobStatus, statusOf } from "./status.js";
-import type { WireGroup, WireJob, WireWorker } from "./wire.js";
+import type { WireGroup, WireJob, WireTask, WireTasks, WireTimes, WireWorker } from "./wire.js";
 
 /** The number of a queue's jobs in each state. `done` and `skipped` count since the queue's last reset or purge. */
 export interface Counts {
@@ -20,8 +21,36 @@ export interface Counts {
   done: number;
   skipped: number;
   paused: boolean;
-  /** It is false if a partition could not be counted. */
+  /** The end of a pause with a duration, while that lasts. */
+  pausedUntil: Date | undefined;
+  /** It is false if a partition could not be counted, or a broker has not answered. */
   complete: boolean;
+  /** The figures of each task, by its name. Any other name gives zeros. */
+  tasks: Record<string, TaskCounts>;
+  /** The figures of the tasks begin again when a server starts, so they count from this time. */
+  countedSince: Date;
+}
+
+/** The figures of one task. The first three count since `countedSince`, and the others are of the last hour. */
+export interface TaskCounts {
+  done: number;
+  /** How many tries have failed. */
+  failed: number;
+  /** How many jobs have become dead letters. */
+  died: number;
+  /** How many jobs were done each second. */
+  perSecond: number;
+  /** The share of the tries that have failed, from 0 to 1. */
+  failureShare: number;
+  /** The milliseconds from when a job was due to its first try. It is undefined if nothing was measured. */
+  wait: { median: number; p95: number } | undefined;
+  /** The milliseconds that a try has taken. It is undefined if nothing was measured. */
+  run: { median: number; p95: number } | undefined;
+}
+
+export interface PauseOptions {
+  /** The pause ends by itself after this time, up to a day. It neither shortens nor lifts another pause. */
+  duration?: Duration;
 }
 
 /** A worker that has asked for jobs in the last 90 s. */
@@ -59,10 +88,31 @@ const NAMED_JOBS_MAX = 1_000;
 
 /** @internal */
 export async function counts(queue: RemoteQueue): Promise<Counts> {
-  const group = await queue.call<WireGroup>("GET", ({ groupPath }) => groupPath);
-  const { scheduled, ready, held, claimed: running, retrying, dead, paused, complete } = group;
+  const [group, figures] = await Promise.all([
+    queue.call<WireGroup>("GET", ({ groupPath }) => groupPath),
+    queue.call<WireTasks>("GET", ({ groupPath }) => `${groupPath}/tasks`),
+  ]);
+  const { scheduled, ready, held, claimed: running, retrying, dead } = group;
   const { done, skipped } = group.balance;
-  return { scheduled, ready, held, running, retrying, dead, done, skipped, paused, complete };
+  const pausedUntil = dateOf(group.paused_until);
+  const tasks = new Proxy(Object.fromEntries(figures.tasks.map((task) => [task.name, taskCounts(task)])), {
+    get: (known, name): unknown =>
+      typeof name === "symbol" || name in known ? Reflect.get(known, name) : taskCounts(),
+  });
+  return {
+    ...{ scheduled, ready, held, running, retrying, dead, done, skipped },
+    paused: group.paused || pausedUntil !== undefined,
+    pausedUntil,
+    complete: group.complete && figures.complete,
+    tasks,
+    countedSince: new Date(figures.counted_since * 1_000),
+  };
+}
+
+function taskCounts({ done = 0, failed = 0, died = 0, recent, wait, run }: Partial<WireTask> = {}): TaskCounts {
+  const timesOf = (times: WireTimes | undefined) => times && { median: times.median_ms, p95: times.p95_ms };
+  const { per_second: perSecond = 0, failure_share: failureShare = 0 } = recent ?? {};
+  return { done, failed, died, perSecond, failureShare, wait: timesOf(wait), run: timesOf(run) };
 }
 
 /** @internal */
@@ -78,8 +128,22 @@ export async function workers(queue: RemoteQueue): Promise<WorkerStatus[]> {
 }
 
 /** @internal */
-export async function setPaused(queue: RemoteQueue, paused: boolean): Promise<void> {
-  await queue.call("PUT", ({ groupPath }) => groupPath, { options: { paused } });
+export async function pause(queue: RemoteQueue, options: PauseOptions): Promise<void> {
+  // A bare duration, such as 30_000, would otherwise pause the queue for good.
+  if (Object.prototype.toString.call(options) !== "[object Object]") {
+    throw new TypeError('pause takes an object, such as { duration: "30s" }.');
+  }
+  checkOptions(options, ["duration"], "pause");
+  // So would a duration that is undefined, as from a missing Retry-After.
+  const duration = "duration" in options ? millis(options.duration, "duration") : undefined;
+  if (queue.inline !== undefined || duration === 0) return;
+  if (duration === undefined) await queue.call("PUT", ({ groupPath }) => groupPath, { options: { paused: true } });
+  else await queue.call("POST", ({ groupPath }) => `${groupPath}/pause`, { duration: `${duration}ms` });
+}
+
+/** @internal */
+export async function resume(queue: RemoteQueue): Promise<void> {
+  if (queue.inline === undefined) await queue.call("PUT", ({ groupPath }) => groupPath, { options: { paused: false } });
 }
 
 /** @internal */
@@ -153,6 +217,7 @@ export function cancelWaiting(
 ): Promise<number | undefined> {
   const path = ({ groupPath }: { groupPath: string }): string => `${groupPath}/jobs/cancel-waiting`;
   return throughOutbox(queue, transaction, async (write) => {
+    if (queue.inline !== undefined) return 0;
     const written = write && (await writeCancelName(queue, write, task, name));
     if (written !== undefined) return written.behind?.filter(({ kind }) => kind === "job" || kind === "replace").length;
     return (await queue.call<{ count: number }>("POST", path, { task, name })).count;

@@ -4,7 +4,6 @@ import { lookUp } from "./job.js";
 import type { JobAddress } from "./lookups.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { failureOf, hasEnded, type JobStatus, resultOf, statusOf } from "./status.js";
-import type { WireBatch } from "./wire.js";
 
 /** The other jobs of a batch, as its last job sees them in `job.batch`. All of them have ended. */
 export class Batch {
@@ -12,16 +11,14 @@ export class Batch {
   /** How many jobs are dead letters, or have ended without being done. */
   readonly failed: number;
   readonly #queue: RemoteQueue;
-  readonly #partition: number;
-  readonly #firstOffset: number;
+  readonly #addressOf: (index: number) => JobAddress;
 
   /** @internal */
-  constructor(queue: RemoteQueue, partition: number, batch: WireBatch) {
+  constructor(queue: RemoteQueue, batch: Pick<Batch, "total" | "failed">, addressOf: (index: number) => JobAddress) {
     this.total = batch.total;
     this.failed = batch.failed;
     this.#queue = queue;
-    this.#partition = partition;
-    this.#firstOffset = batch.from_offset;
+    this.#addressOf = addressOf;
   }
 
   /**
@@ -48,10 +45,6 @@ export class Batch {
   }
 
   #addresses(): JobAddress[] {
-    const position = (index: number): JobAddress["position"] => ({
-      partition: this.#partition,
-      offset: this.#firstOffset + index,
-    });
-    return Array.from({ length: this.total }, (_, index) => ({ id: undefined, position: position(index) }));
+    return Array.from({ length: this.total }, (_, index) => this.#addressOf(index));
   }
 }

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { type Duration, millis } from "./duration.js";
+import { KeptlogError } from "./errors.js";
 import type { Login } from "./http/credentials.js";
 import { Log, type Logger } from "./http/log.js";
 import { Transport } from "./http/transport.js";
@@ -15,7 +16,10 @@ export type Secret = string | (() => string | Promise<string>);
 
 /** Each option that is left out comes from the variable that its description names. */
 export interface ClientOptions {
-  /** The server, or the nodes of a cluster. Default: `KEPTLOG_CLIENT_URL`, or else `http://127.0.0.1:3000`. */
+  /**
+   * The server, or the nodes of a cluster. With `"inline"`, each send runs its handler at once, without a server.
+   * Default: `KEPTLOG_CLIENT_URL`, or else `http://127.0.0.1:3000`.
+   */
   url?: string | readonly string[] | undefined;
   /** A personal access token, or the token of an issuer. Default: `KEPTLOG_CLIENT_TOKEN`. */
   token?: Secret | undefined;
@@ -40,6 +44,7 @@ export interface ClientOptions {
 /** Node's timers cannot count much longer. */
 const RETRY_TIMEOUT_MAX = 24 * 86_400_000;
 const READ_TIMEOUT = 5_000;
+const INLINE = "inline";
 
 const OPTIONS: (keyof ClientOptions)[] = [
   "url",
@@ -64,7 +69,11 @@ export class Client {
   /** @internal In milliseconds. */
   readonly readTimeout: number;
   /** @internal */
-  readonly log = new Log((message) => (this.#options.logger ?? console).warn(`Keptlog: ${message}`));
+  readonly log = new Log((message, level) => {
+    const logger: Logger = this.#options.logger ?? console;
+    if (level === "info" && logger.info !== undefined) logger.info(`Keptlog: ${message}`);
+    else logger.warn(`Keptlog: ${message}`);
+  });
   readonly #options: ClientOptions;
   #transport: Transport | undefined;
 
@@ -79,7 +88,13 @@ export class Client {
   }
 
   /** @internal */
+  get isInline(): boolean {
+    return this.#transport === undefined && (this.#options.url ?? variable("URL")) === INLINE;
+  }
+
+  /** @internal */
   get transport(): Transport {
+    if (this.isInline) throw new KeptlogError("This call needs a server, which the inline mode does not imitate.");
     const { url, actAs, caFile } = this.#options;
     return (this.#transport ??= new Transport(
       {
@@ -112,6 +127,9 @@ export function defaultClient(): Client {
 export function resetDefaultClient(): void {
   shared = undefined;
 }
+
+/** Counts the running calls of `inline`. While there are any, its client replaces those of all queues. */
+export const forcedInline = { calls: 0, client: new Client({ url: INLINE }) };
 
 /** The value of `KEPTLOG_CLIENT_<name>`. */
 export function variable(name: string): string | undefined {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-export type { Counts, JobSelection, ListOptions, WorkerStatus } from "./admin.js";
+export type { Counts, JobSelection, ListOptions, PauseOptions, TaskCounts, WorkerStatus } from "./admin.js";
 export type { Batch } from "./batch.js";
 export { Client, type ClientOptions } from "./client.js";
+export { currentJob, logFields } from "./current-job.js";
 export type { Duration, Time } from "./duration.js";
 export {
   InvalidInput,
@@ -22,7 +23,7 @@ export type { AsJson } from "./json.js";
 export type { NamedJob, NamedOptions } from "./named-job.js";
 export type { Queryable, TransactionClient } from "./outbox/database.js";
 export { Outbox, type OutboxHealth } from "./outbox/outbox.js";
-export type { PreparedJob, SendOptions, TransactionOptions } from "./prepared-job.js";
+export type { OutgoingJob, PreparedJob, SendHook, SendOptions, TransactionOptions } from "./prepared-job.js";
 export { Queue, type QueueOptions } from "./queue.js";
 export type { ScheduleOptions, ScheduleStatus } from "./schedule.js";
 export type { SendManyOptions, SentJobs } from "./send-many.js";

@@ -132,7 +132,7 @@ export async function cancel<Result>(
 
 /** @internal Returns the jobs as they are now, in the outbox or else on the server. */
 export async function statuses(queue: RemoteQueue, addresses: readonly JobAddress[]): Promise<WireJob[]> {
-  if (queue.outbox === undefined) return await lookUp(queue, "status", addresses);
+  if (queue.outbox === undefined || queue.inline !== undefined) return await lookUp(queue, "status", addresses);
   const unsent = await queue.outbox.unsent.statuses(queue, addresses);
   const sent = (
     await lookUp(
@@ -145,15 +145,16 @@ export async function statuses(queue: RemoteQueue, addresses: readonly JobAddres
 }
 
 /** @internal Asks about jobs without waiting for them, and keeps trying for `timeout` milliseconds. */
-export function lookUp(
+export async function lookUp(
   queue: RemoteQueue,
   kind: LookupKind,
   addresses: readonly JobAddress[],
   timeout = kind === "cancel" ? queue.client.retryTimeout : queue.readTimeout,
 ): Promise<WireJob[]> {
+  if (queue.inline !== undefined) return queue.inline[kind === "cancel" ? "cancel" : "find"](addresses);
   const question = queue.lookups(kind).ask(addresses);
   const time = Math.max(FIRST_TRY_TIME, timeout) + TIME_PER_JOB * addresses.length;
-  return answersWithin(question, time, () => question.lastFailure ?? unanswered(timeout));
+  return await answersWithin(question, time, () => question.lastFailure ?? unanswered(timeout));
 }
 
 /** @internal Returns the jobs when all of them have ended. It throws as `Job.result` does, but not for a job's failure. */
@@ -164,6 +165,7 @@ export async function awaitEnds(
   began = performance.now(),
 ): Promise<WireJob[]> {
   const [timeout, { signal }] = [timeoutOf(options), options];
+  if (queue.inline !== undefined) return queue.inline.ended(addresses);
   const deadline = began + timeout;
   if (queue.outbox !== undefined) await queue.outbox.unsent.awaitSent(queue, addresses, deadline, signal);
   const mayWait = !JobContext.worksOn(queue);

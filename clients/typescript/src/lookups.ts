@@ -14,6 +14,8 @@ export interface JobAddress {
   position: { readonly partition: number; readonly offset: number } | undefined;
   /** For a job that went into the outbox, its row. It is set until the handle has seen that the server has the job. */
   unsent?: WrittenJob | undefined;
+  /** In the inline mode, the job itself. */
+  inline?: WireJob;
 }
 
 /** One caller's question about some jobs. */

@@ -8,6 +8,7 @@ import type { JobAddress } from "./lookups.js";
 import { checkName, checkOptions } from "./options.js";
 import type { Queryable } from "./outbox/database.js";
 import { keyHashOf, subjectOf } from "./outbox/rows.js";
+import type { UnsentJobs } from "./outbox/unsent.js";
 import { throughOutbox } from "./outbox/writer.js";
 import { type SendOptions, targetOf, type TransactionOptions } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
@@ -55,7 +56,7 @@ export class NamedJob<Result = unknown> {
     const [began, timeout] = [performance.now(), timeoutOf(options)];
     const silence = timeout + GRACE < TIMER_MAX ? AbortSignal.timeout(Math.ceil(timeout) + GRACE) : undefined;
     const signal = AbortSignal.any([options.signal, silence].filter((one) => one !== undefined));
-    await this.#queue.outbox?.unsent.awaitNamed(...this.#inOutbox(), began + timeout, options.signal);
+    await this.#unsentJobs?.awaitNamed(...this.#inOutbox(), began + timeout, options.signal);
     const found = await this.#find({ deadline: Infinity, mayPass: isOutage, signal }).catch((error: unknown) => {
       options.signal?.throwIfAborted();
       if (!silence?.aborted) throw error;
@@ -86,12 +87,18 @@ export class NamedJob<Result = unknown> {
   }
 
   #unsent(): Promise<WireJob | undefined> | undefined {
-    return this.#queue.outbox?.unsent.named(...this.#inOutbox());
+    return this.#unsentJobs?.named(...this.#inOutbox());
+  }
+
+  get #unsentJobs(): UnsentJobs | undefined {
+    return this.#queue.inline === undefined ? this.#queue.outbox?.unsent : undefined;
   }
 
   /** @param limit a policy, or a timeout in milliseconds */
   async #find(limit: RetryPolicy | number): Promise<WireJob> {
     const queue = this.#queue;
+    if (queue.inline !== undefined)
+      throw new JobNotFound(`The inline mode ignores names, so it has no ${this.#description}.`);
     const { log } = queue.transport;
     const attempt = async (signal: AbortSignal | undefined): Promise<WireJob> => {
       const path = `${(await queue.place(signal)).groupPath}/jobs/named?${this.#query}`;

@@ -2,6 +2,7 @@
 import { type Duration, millis, type Time, timeText } from "./duration.js";
 import { InvalidInput, messageOf } from "./errors.js";
 import { toJson } from "./json.js";
+import { LIMIT_OPTIONS, type LimitOptions, LIMITS_HEADER, limitsHeader } from "./limits.js";
 import { checkName, checkOptions } from "./options.js";
 import type { Queryable } from "./outbox/database.js";
 import type { Queue } from "./queue.js";
@@ -15,7 +16,7 @@ export interface TransactionOptions {
   transaction?: Queryable | false | undefined;
 }
 
-export interface SendOptions extends TransactionOptions {
+export interface SendOptions extends TransactionOptions, LimitOptions {
   /**
    * The key groups jobs, such as those of a customer. Keys take turns, so that one backlog does not delay the others.
    * In a queue whose name ends in `.fifo`, the jobs of a key also run one at a time, in their order.
@@ -42,8 +43,24 @@ export interface SendOptions extends TransactionOptions {
   idempotencyKey?: string | undefined;
 }
 
+/** A job as a hook of `beforeSend` sees it. */
+export interface OutgoingJob {
+  /** The UUID that the job will have. It is undefined with an `idempotencyKey`, because the send may be a repeat. */
+  readonly id: string | undefined;
+  readonly task: string;
+  /** A copy of the input, as it travels in JSON. */
+  readonly input: unknown;
+  /** The headers of the send and of earlier hooks. The job gets what the hook leaves here. */
+  headers: Record<string, string>;
+}
+
+/** Runs for each job before it is stored. If it throws or its promise is rejected, the send fails and stores nothing. */
+export type SendHook = (job: OutgoingJob) => unknown;
+
 /** A job's task and options, under the names that the server has for them. */
 export interface JobMembers {
+  /** The server draws the id, unless a hook had to know it. */
+  readonly id?: string | undefined;
   readonly task: string;
   readonly key: string | undefined;
   readonly deliver_after: string | undefined;
@@ -55,7 +72,16 @@ export interface JobMembers {
 }
 
 const NAMES = ["key", "unique", "replace", "idempotencyKey"] as const;
-const OPTIONS: (keyof SendOptions)[] = [...NAMES, "delay", "at", "expires", "headers", "queue", "transaction"];
+const OPTIONS: (keyof SendOptions)[] = [
+  ...NAMES,
+  ...LIMIT_OPTIONS,
+  "delay",
+  "at",
+  "expires",
+  "headers",
+  "queue",
+  "transaction",
+];
 const INPUT_MAX_BYTES = 1 << 20;
 
 /** A job that is encoded but not sent. `prepare` returns it, and `sendMany` takes it. */
@@ -67,6 +93,8 @@ export class PreparedJob<Result = unknown> {
   readonly queue: Queue;
   /** @internal */
   readonly schema: Schema | undefined;
+  /** @internal The hooks of the task's own queue. */
+  readonly hooks: readonly SendHook[];
   /** @internal */
   readonly members: JobMembers;
   /** @internal The input as JSON. */
@@ -81,8 +109,27 @@ export class PreparedJob<Result = unknown> {
     this.members = membersOf(task, options);
     this.queue = targetOf(home, task, options);
     this.schema = home.tasks.get(task)?.schema;
+    this.hooks = home.sendHooks;
     this.idempotencyKey = options.idempotencyKey;
     this.data = data;
+  }
+
+  /** @internal Runs the hooks, and returns a copy with this id and their headers. This job can then be sent again. */
+  async afterHooks(id: string | undefined): Promise<PreparedJob> {
+    const { data, members } = this;
+    const { [LIMITS_HEADER]: limits, ...headers } = members.headers ?? {};
+    let input: unknown;
+    const job: OutgoingJob = {
+      id,
+      task: members.task,
+      get input() {
+        return (input ??= JSON.parse(data));
+      },
+      headers,
+    };
+    for (const hook of this.hooks) await hook(job);
+    const changed = { members: { id, ...members, headers: withLimits(checkedHeaders(job.headers), limits) } };
+    return Object.assign(Object.create(PreparedJob.prototype) as PreparedJob, this, changed);
   }
 }
 
@@ -143,8 +190,12 @@ export function membersOf(task: string, options: SendOptions): JobMembers {
     expires: expires === undefined ? undefined : `${millis(expires, "expires")}ms`,
     unique,
     replace,
-    headers: headers === undefined ? undefined : checkedHeaders(headers),
+    headers: withLimits(headers === undefined ? undefined : checkedHeaders(headers), limitsHeader(options)),
   };
+}
+
+function withLimits(headers: JobMembers["headers"], limits: string | undefined): JobMembers["headers"] {
+  return limits === undefined ? headers : { ...headers, [LIMITS_HEADER]: limits };
 }
 
 /** Sorts the headers, so that their order does not matter for a repeat. */

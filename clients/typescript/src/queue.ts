@@ -6,11 +6,13 @@ import {
   type JobSelection,
   listJobs,
   type ListOptions,
-  setPaused,
+  pause,
+  type PauseOptions,
+  resume,
   workers,
   type WorkerStatus,
 } from "./admin.js";
-import { Client, defaultClient, variable } from "./client.js";
+import { Client, defaultClient, forcedInline, variable } from "./client.js";
 import { Declarations } from "./declarations.js";
 import { Job } from "./job.js";
 import type { AsJson } from "./json.js";
@@ -19,7 +21,7 @@ import { checkName, checkOptions } from "./options.js";
 import type { Queryable, TransactionClient } from "./outbox/database.js";
 import { Outbox } from "./outbox/outbox.js";
 import { Transaction } from "./outbox/transaction.js";
-import { encodeInput, PreparedJob, type SendOptions } from "./prepared-job.js";
+import { encodeInput, PreparedJob, type SendHook, type SendOptions } from "./prepared-job.js";
 import { SERVER_OPTIONS, type ServerOptions, toWire, type WireOption } from "./queue-options.js";
 import { RemoteQueue } from "./remote-queue.js";
 import { listSchedules, type Schedule, type ScheduleStatus } from "./schedule.js";
@@ -58,6 +60,8 @@ export class Queue {
   readonly declaredSchedules = new Map<string, Schedule>();
   /** @internal In the order of their declaration, so the first is the outermost. */
   readonly hooks: AroundHook[] = [];
+  /** @internal In the order of their declaration. */
+  readonly sendHooks: SendHook[] = [];
   /** @internal How many workers of this process have set the queue's schedules and are still running. */
   workerCount = 0;
   /** @internal */
@@ -67,7 +71,7 @@ export class Queue {
   readonly #stream: string | undefined;
   readonly #client: Client | undefined;
   readonly #options: WireOption[];
-  #remote: RemoteQueue | undefined;
+  readonly #remotes = new WeakMap<Client, RemoteQueue>();
 
   /** @param name up to 80 letters, digits, `-` and `_`. With `.fifo` at its end, the jobs of a key keep their order */
   constructor(name: string, options: QueueOptions = {}) {
@@ -121,6 +125,13 @@ export class Queue {
   around(hook: AroundHook): this {
     if (typeof hook !== "function") throw new TypeError("around needs a function such as (job, run) => run().");
     this.hooks.push(hook);
+    return this;
+  }
+
+  /** Adds a hook that sees each job of this queue's tasks before it is stored, and can change its headers. */
+  beforeSend(hook: SendHook): this {
+    if (typeof hook !== "function") throw new TypeError("beforeSend needs a function, which gets each job.");
+    this.sendHooks.push(hook);
     return this;
   }
 
@@ -191,7 +202,7 @@ export class Queue {
     return new NamedJob(this, task, name, options);
   }
 
-  /** Counts the jobs in each state. */
+  /** Counts the jobs in each state, and returns the figures of each task. */
   counts(): Promise<Counts> {
     return counts(this.remote);
   }
@@ -206,12 +217,13 @@ export class Queue {
   }
 
   /** Stops handing out jobs, to all workers. Running jobs finish, and sends go on. */
-  pause(): Promise<void> {
-    return setPaused(this.remote, true);
+  pause(options: PauseOptions = {}): Promise<void> {
+    return pause(this.remote, options);
   }
 
+  /** Ends a pause, with or without a duration. */
   resume(): Promise<void> {
-    return setPaused(this.remote, false);
+    return resume(this.remote);
   }
 
   /** Runs the selected dead, retrying or scheduled jobs now, and returns their number. */
@@ -256,17 +268,15 @@ export class Queue {
 
   /** @internal */
   get client(): Client {
+    if (forcedInline.calls > 0) return forcedInline.client;
     // The helper for tests replaces the default client, and the queue then moves to that client's server.
     return this.#client ?? defaultClient();
   }
 
   /** @internal */
   get remote(): RemoteQueue {
-    const { client } = this;
-    if (this.#remote?.client !== client) {
-      this.#remote = new RemoteQueue(client, this.stream, this.name, this.#options, this.outbox);
-    }
-    return this.#remote;
+    const create = (client: Client) => new RemoteQueue(client, this.stream, this.name, this.#options, this.outbox);
+    return this.#remotes.getOrInsertComputed(this.client, create);
   }
 }
 

@@ -6,6 +6,7 @@ import { abortable, retryingFor } from "./http/retry.js";
 import type { Request } from "./http/server.js";
 import { SharedRequests } from "./http/shared-requests.js";
 import type { Transport } from "./http/transport.js";
+import { InlineJobs } from "./inline-jobs.js";
 import { type LookupKind, Lookups } from "./lookups.js";
 import type { Outbox } from "./outbox/outbox.js";
 import type { WireOption } from "./queue-options.js";
@@ -27,9 +28,10 @@ const NEW_QUEUE_TAGS = { "keptlog-task-payload": "json-object" };
 
 /** A queue as one client sees it on the server. It finds the queue at the first use, or creates it. */
 export class RemoteQueue {
-  readonly transport: Transport;
   readonly streamPath: string;
-  readonly sends: SharedRequests;
+  /** In the inline mode, the jobs that were sent. Such a queue makes no requests. */
+  readonly inline: InlineJobs | undefined;
+  #sends: SharedRequests | undefined;
   readonly #lookups: Partial<Record<LookupKind, Lookups>> = {};
   #place: Place | undefined;
   #lookup: Promise<Place> | undefined;
@@ -45,9 +47,18 @@ export class RemoteQueue {
     if (/^\d+$/.test(stream)) {
       throw new TypeError(`"${stream}" cannot name a stream, because it would be read as an id. Add a letter to it.`);
     }
-    this.transport = client.transport;
     this.streamPath = `/streams/${encodeURIComponent(stream)}`;
-    this.sends = new SharedRequests(this.transport);
+    // Making the transport checks the client's settings, before a call writes anything into an outbox.
+    if (client.isInline) this.inline = new InlineJobs();
+    else this.#sends = new SharedRequests(client.transport);
+  }
+
+  get transport(): Transport {
+    return this.client.transport;
+  }
+
+  get sends(): SharedRequests {
+    return (this.#sends ??= new SharedRequests(this.transport));
   }
 
   /** The queue's place if it is known, so that a caller can do without a promise. */

@@ -2,6 +2,7 @@
 import { type Duration, millis } from "./duration.js";
 import { isRefusal } from "./http/replies.js";
 import { tryParse, withDigits } from "./json.js";
+import { LIMIT_OPTIONS, type LimitOptions } from "./limits.js";
 import { MEMBERS_HEADER } from "./members.js";
 import { checkName, checkOptions } from "./options.js";
 import { encodeInput, membersOf, type SendOptions } from "./prepared-job.js";
@@ -24,7 +25,7 @@ type Times =
       zone?: undefined;
     };
 
-interface OptionsOfJobs extends Pick<SendOptions, "key" | "headers" | "expires" | "queue"> {
+interface OptionsOfJobs extends LimitOptions, Pick<SendOptions, "key" | "headers" | "expires" | "queue"> {
   /** Gives each job the schedule's name as `unique`, so that its runs never pile up. */
   unique?: boolean | undefined;
 }
@@ -74,20 +75,27 @@ interface Settings {
   readonly unique: true | undefined;
 }
 
-const OPTIONS = ["cron", "zone", "every", "input", "key", "headers", "expires", "unique", "queue"];
+const OPTIONS = ["cron", "zone", "every", "input", "key", "headers", "expires", "unique", "queue", ...LIMIT_OPTIONS];
 
 /** @internal */
 export function scheduleOf(name: string, task: string, schema: Schema | undefined, options: ScheduleOptions): Schedule {
   checkName(name, "A schedule's name");
   checkOptions(options, OPTIONS, "A schedule");
-  const { cron, zone, input = {}, unique = false } = options;
+  const { cron, zone, input = {}, unique = false, maxDeliveries, backoff, timeLimit } = options;
   if ((cron === undefined) === (options.every === undefined))
     throw new TypeError("Give a schedule either cron or every.");
   if (typeof unique !== "boolean") {
     throw new TypeError("A schedule gives its own name to its jobs, so unique must be true or false.");
   }
   const every = options.every === undefined ? undefined : `${millis(options.every, "every")}ms`;
-  const own = { key: options.key, headers: options.headers, expires: options.expires };
+  const own = {
+    key: options.key,
+    headers: options.headers,
+    expires: options.expires,
+    maxDeliveries,
+    backoff,
+    timeLimit,
+  };
   const { key, headers, expires } = membersOf(task, own);
   const payload = encodeInput(input, task);
   let checked: Settings | undefined;
@@ -103,11 +111,13 @@ export function scheduleOf(name: string, task: string, schema: Schema | undefine
 /** @internal */
 export async function setSchedule(queue: RemoteQueue, schedule: Schedule): Promise<void> {
   const settings = { ...(await schedule.settings()), declared_by: "runtime" };
+  if (queue.inline !== undefined) return;
   await queue.call("PUT", ({ topicPath }) => pathOf(topicPath, schedule.name), settings);
 }
 
 /** @internal Returns whether there was such a schedule. */
 export async function deleteSchedule(queue: RemoteQueue, task: string, name: string): Promise<boolean> {
+  if (queue.inline !== undefined) return false;
   const query = `?declared_by=runtime&task=${encodeURIComponent(task)}`;
   try {
     await queue.call("DELETE", ({ topicPath }) => pathOf(topicPath, name) + query);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import { KeptlogError, RequestFailed, SendUnconfirmed, TimeoutError } from "./errors.js";
+import { runInline } from "./inline.js";
 import { awaitEnds, Job, type ResultOptions, statuses } from "./job.js";
 import type { JobAddress } from "./lookups.js";
 import { checkName, checkOptions } from "./options.js";
 import { writeJobs } from "./outbox/calls.js";
-import { partsOf } from "./outbox/rows.js";
-import { throughOutbox } from "./outbox/writer.js";
+import { Parts } from "./outbox/rows.js";
+import { throughOutbox, type Write } from "./outbox/writer.js";
 import { PreparedJob, type TransactionOptions } from "./prepared-job.js";
 import type { RemoteQueue } from "./remote-queue.js";
 import { checkInput } from "./schema.js";
@@ -88,29 +89,44 @@ export async function sendMany(
   if (key !== undefined) checkName(key, "idempotencyKey");
   const jobs = last === undefined ? [...given] : [...given, last];
   for (const job of jobs) check(queue, job, last === undefined && key === undefined);
-  const sending = new Sending(queue, jobs);
-  let written: SentJob[] | undefined;
+  let stored: SentJob[] = [];
   await throughOutbox(queue, options.transaction, async (write) => {
     for (const job of jobs) {
       if (job.schema !== undefined) job.listed = await checkInput(job.schema, job.data, job.members.task);
     }
     await tracedSend({ queue: queue.name, count: jobs.length }, async (trace): Promise<undefined> => {
-      written =
-        write && (await writeJobs(queue, write, jobs, () => partsOf(jobs, last !== undefined, key, trace), trace));
-      if (written !== undefined) return;
-      try {
-        if (last !== undefined) await sending.asBatch(key, trace);
-        else if (jobs.some((job) => job.idempotencyKey !== undefined)) await sending.eachAlone(trace);
-        else await sending.inParts(key, trace);
-      } catch (error) {
-        throw last === undefined && error instanceof KeptlogError ? withStored(error, sending.stored) : error;
-      }
+      stored = await storeMany(queue, write, jobs, options, trace);
     });
   });
-  const stored = written ?? (sending.stored as SentJob[]);
   return last === undefined
     ? new SentJobs(queue, stored, last)
     : new SentJobs(queue, stored.slice(0, -1), stored.at(-1));
+}
+
+/** Runs the jobs' hooks, and then takes the jobs to their handlers in the inline mode, to the outbox or to the server. */
+async function storeMany(
+  queue: RemoteQueue,
+  write: Write | undefined,
+  given: readonly PreparedJob[],
+  { last, idempotencyKey: key }: SendManyOptions,
+  trace: Post["traceHeaders"],
+): Promise<SentJob[]> {
+  const isBatch = last !== undefined;
+  const parts = new Parts(trace, key, isBatch);
+  const hooked = given.some((job) => job.hooks.length > 0) ? await parts.divideWithHooks(given) : undefined;
+  const jobs = hooked?.flatMap((part) => part.jobs) ?? given;
+  if (queue.inline !== undefined) return await runInline(queue, queue.inline, jobs, trace, isBatch);
+  const written = write && (await writeJobs(queue, write, jobs, () => hooked ?? parts.divide(jobs), trace));
+  if (written !== undefined) return written;
+  const sending = new Sending(queue, jobs);
+  try {
+    if (isBatch) await sending.asBatch(key, trace);
+    else if (jobs.some((job) => job.idempotencyKey !== undefined)) await sending.eachAlone(trace);
+    else await sending.inParts(key, trace);
+  } catch (error) {
+    throw !isBatch && error instanceof KeptlogError ? withStored(error, sending.stored) : error;
+  }
+  return sending.stored as SentJob[];
 }
 
 function check(queue: RemoteQueue, job: PreparedJob, takesOwnKeys: boolean): void {

@@ -4,9 +4,11 @@ import { JobFailed, messageOf, RequestFailed, SendUnconfirmed } from "./errors.j
 import { bodyOf, changedNothing, isRefusal, isTransient } from "./http/replies.js";
 import { retrying } from "./http/retry.js";
 import { NotSent } from "./http/server.js";
+import { runInline } from "./inline.js";
 import { Job } from "./job.js";
 import { MEMBERS_HEADER } from "./members.js";
 import { writeJobs } from "./outbox/calls.js";
+import { Parts } from "./outbox/rows.js";
 import { throughOutbox } from "./outbox/writer.js";
 import { encodeInput, type JobMembers, PreparedJob, type SendOptions, targetOf } from "./prepared-job.js";
 import type { Queue } from "./queue.js";
@@ -65,12 +67,14 @@ export async function send(home: Queue, task: string, input: unknown, options: S
   return await throughOutbox(remote, options.transaction, async (write) => {
     // The input is checked before the options, which often come from it. The schema gets what a worker will get.
     const listed = schema && (await checkInput(schema, data, task));
-    const job = new PreparedJob(home, task, data, options);
-    job.listed = listed;
-    const subject = { task, queue: remote.name };
-    if (write === undefined) return await tracedSend(subject, (trace) => storeOne(remote, job, trace));
-    return await tracedSend(subject, async (trace) => {
-      const written = await writeJobs(remote, write, [job], () => [{ jobs: [job], key: keyOf(job) }], trace);
+    const given = new PreparedJob(home, task, data, options);
+    given.listed = listed;
+    return await tracedSend({ task, queue: remote.name }, async (trace) => {
+      const parts = given.hooks.length > 0 ? await new Parts(trace).divideWithHooks([given]) : undefined;
+      const job = parts?.[0]?.jobs[0] ?? given;
+      if (remote.inline !== undefined) return (await runInline(remote, remote.inline, [job], trace))[0] as SentJob;
+      const divide = () => parts ?? new Parts(trace).divide([job]);
+      const written = write && (await writeJobs(remote, write, [job], divide, trace));
       return written?.[0] ?? (await storeOne(remote, job, trace));
     });
   });
@@ -100,17 +104,18 @@ export async function storeOne(
   const { members, data } = job;
   const listed = sharedList([job]);
   // The time stays out of the body, because a repeat may have another.
-  const { headers, ...parameters } = { ...members, headers: ownHeaders(job, listed) };
+  const { id: drawn, headers, ...parameters } = { ...members, headers: ownHeaders(job, listed) };
   let query = "";
   for (const [name, value] of Object.entries(parameters)) {
     if (value !== undefined) query += `${query && "&"}${name}=${encodeURIComponent(value)}`;
   }
   // The headers of a request would lose their case, and could only have ASCII.
-  const body = headers === undefined ? data : `{"events":[{"headers":${JSON.stringify(headers)},"data":${data}}]}`;
+  const own = (drawn ?? headers) && JSON.stringify({ id: drawn, headers }).slice(0, -1);
+  const body = own === undefined ? data : `{"events":[${own},"data":${data}}]}`;
   // The server says whether the repeat of a list of events is cancelled only if it lists their ids.
-  if (headers !== undefined) query += "&ids=true";
+  if (own !== undefined) query += "&ids=true";
   const key = keyOf(job);
-  const receipt = await store(queue, { query, body, type: headers && EVENTS_TYPE, key, traceHeaders, listed });
+  const receipt = await store(queue, { query, body, type: own && EVENTS_TYPE, key, traceHeaders, listed });
   const [{ partition_id: partition, base_offset: offset, message_id: id = NO_ID }] = receipt.confirmations;
   if (receipt.cancelled !== undefined) throw cancelledRepeat(id);
   return new Job(queue, { id, position: { partition, offset } }) as SentJob;

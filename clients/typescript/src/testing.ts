@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
-import { anyVariable, resetDefaultClient } from "./client.js";
+import { anyVariable, forcedInline, resetDefaultClient } from "./client.js";
 import { KeptlogError } from "./errors.js";
 import { checkOptions } from "./options.js";
 import type { Queue } from "./queue.js";
@@ -64,6 +64,7 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
  */
 export async function drain(...queues: Queue[]): Promise<void> {
   const settings = { ...settingsOf(queues, { concurrency: 1 }), drains: true };
+  if (queues.every(({ client }) => client.isInline)) return;
   const relays = [...new Set(queues.flatMap(({ outbox }) => outbox?.relay ?? []))];
   const reported = (): number => relays.reduce((sum, relay) => sum + relay.reported, 0);
   // A handler's own transaction may leave further rows.
@@ -71,6 +72,19 @@ export async function drain(...queues: Queue[]): Promise<void> {
     before = reported();
     for (const relay of relays) await relay.drain();
     await new Worker(queues, settings).run();
+  }
+}
+
+/**
+ * Runs a function, during which each send in this process runs its handler at once, whatever client its queue has.
+ * `KEPTLOG_CLIENT_URL=inline` does the same for a whole program.
+ */
+export async function inline<Result>(action: () => Result): Promise<Awaited<Result>> {
+  forcedInline.calls++;
+  try {
+    return await action();
+  } finally {
+    forcedInline.calls--;
   }
 }
 

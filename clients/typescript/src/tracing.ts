@@ -53,6 +53,7 @@ const SUPPRESS_KEY = Symbol.for("OpenTelemetry SDK Context Key SUPPRESS_TRACING"
 const KIND_PRODUCER = 3;
 const KIND_CONSUMER = 4;
 const STATUS_ERROR = 2;
+const HEADER_PREFIX = "Keptlog-Header-";
 /** The names that the server stores. It refuses those of credentials. */
 const HEADER_NAME = /^(?!(authorization|proxy-authorization|cookie)$)[-\w!#$%&'+.^`|~]+$/i;
 /** The server limits the head of a request to 8 KiB, and large baggage must not fail a send. */
@@ -99,7 +100,7 @@ function traceHeaders(): Record<string, string> {
   propagation?.inject(context.active(), headers, {
     set(carrier, name, value) {
       // A call in a shared request can only have headers that begin with Keptlog-.
-      const header = `Keptlog-Header-${name}`;
+      const header = HEADER_PREFIX + name;
       if (!HEADER_NAME.test(name) || !/^[ -~]+$/.test(value)) return;
       const size = `${header}: ${value}`.length;
       if (size > room) return;
@@ -108,6 +109,13 @@ function traceHeaders(): Record<string, string> {
     },
   });
   return headers;
+}
+
+/** The headers that a job gets from these request headers of a trace. */
+export function storedHeaders(trace: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(trace).map(([name, value]) => [name.slice(HEADER_PREFIX.length).toLowerCase(), value]),
+  );
 }
 
 /** Runs a handler in a span whose parent is the span that has sent its job. */

@@ -81,8 +81,25 @@ export type WireAnswer = { index: number } & (WireJob | { error: { status: numbe
 export interface WireGroup extends Record<"scheduled" | "ready" | "held" | "claimed" | "retrying" | "dead", number> {
   balance: { done: number; skipped: number };
   paused: boolean;
+  paused_until?: string | null;
   complete: boolean;
 }
+
+export interface WireTasks {
+  /** In seconds since 1970. */
+  counted_since: number;
+  complete: boolean;
+  tasks: WireTask[];
+}
+
+export interface WireTask extends Record<"done" | "failed" | "died", number> {
+  name: string;
+  recent: { per_second: number; failure_share: number };
+  wait?: WireTimes;
+  run?: WireTimes;
+}
+
+export type WireTimes = Record<"median_ms" | "p95_ms", number>;
 
 export interface WireWorker extends Partial<Record<"user_agent" | "user" | "address" | "last_seen", string | null>> {
   running: number;

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+import { inspect } from "node:util";
 import { type Duration, millis, TIMER_MAX } from "./duration.js";
+import { pause } from "./http/retry.js";
 import { checkOptions } from "./options.js";
 import type { Queue } from "./queue.js";
 import type { RunningJob } from "./task.js";
@@ -29,9 +31,20 @@ export interface WorkOptions {
    * by the worker that gets its job next.
    */
   onFailure?: ((error: unknown, job: RunningJob) => unknown) | undefined;
+  /** Logs one line at the end of each try, with the job's id, task, outcome and duration. Default: false. */
+  logJobs?: boolean | undefined;
+  /** A port on which the worker answers `GET /health`, for a liveness probe. It listens on all interfaces. */
+  healthPort?: number | undefined;
 }
 
-const OPTIONS: (keyof WorkOptions)[] = ["concurrency", "signal", "shutdownTimeout", "onFailure"];
+const OPTIONS: (keyof WorkOptions)[] = [
+  "concurrency",
+  "signal",
+  "shutdownTimeout",
+  "onFailure",
+  "logJobs",
+  "healthPort",
+];
 
 /**
  * Runs the jobs of several queues until the process gets SIGTERM or SIGINT, or `signal` is aborted. If the queues share
@@ -41,7 +54,8 @@ const OPTIONS: (keyof WorkOptions)[] = ["concurrency", "signal", "shutdownTimeou
  * because its token is wrong or its queue was deleted.
  */
 export async function work(queues: readonly Queue[], options: WorkOptions = {}): Promise<void> {
-  const worker = new Worker(queues, settingsOf(queues, options));
+  const settings = settingsOf(queues, options);
+  const worker = queues.every(({ client }) => client.isInline) ? idleWorker(queues) : new Worker(queues, settings);
   const { signal } = options;
   if (signal?.aborted) return;
   signal?.addEventListener("abort", worker.stop);
@@ -54,13 +68,36 @@ export async function work(queues: readonly Queue[], options: WorkOptions = {}):
   }
 }
 
+/** In the inline mode, the sends run all jobs. An application that also starts a worker keeps working. */
+function idleWorker([first]: readonly Queue[]): Pick<Worker, "run" | "stop"> {
+  const stopping = new AbortController();
+  return {
+    run() {
+      first?.client.log.warn("This worker gets no jobs, because each send runs its own job in the inline mode.");
+      return pause(TIMER_MAX, stopping.signal);
+    },
+    stop: () => stopping.abort(),
+  };
+}
+
 /** @internal Checks the arguments of a worker, and fills in the defaults. */
 export function settingsOf(queues: readonly Queue[], options: WorkOptions): WorkerSettings {
   checkOptions(options, OPTIONS, "A worker");
   if (!(queues.length > 0)) throw new TypeError("A worker needs a list of queues, such as [urgent, bulk].");
   queues.forEach(checkTasks);
-  const { concurrency, shutdownTimeout = "30s", onFailure } = options;
+  const { concurrency, shutdownTimeout = "30s", onFailure, logJobs: logsJobs = false, healthPort } = options;
+  if (typeof logsJobs !== "boolean") throw new TypeError("logJobs must be true or false.");
+  if (healthPort !== undefined && !(Number.isInteger(healthPort) && healthPort >= 1 && healthPort <= 65_535)) {
+    throw new RangeError(`healthPort must be a number from 1 to 65535, but is ${inspect(healthPort)}.`);
+  }
   const timeout = Math.min(TIMER_MAX, millis(shutdownTimeout, "shutdownTimeout"));
   const names = queues.map(({ name }) => name);
-  return { pools: new Pools(names, concurrency), shutdownTimeout: timeout, onFailure, drains: false };
+  return {
+    pools: new Pools(names, concurrency),
+    shutdownTimeout: timeout,
+    onFailure,
+    logsJobs,
+    healthPort,
+    drains: false,
+  };
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { type JobStatus, Reject } from "keptlog";
 import { drain } from "keptlog/testing";
 import { adminOf } from "./recipes/admin.js";
-import { eventually, Fixture, gate } from "./support/fixture.js";
+import { eventually, Fixture, gate, PATIENCE } from "./support/fixture.js";
 
 async function listed(jobs: AsyncIterable<JobStatus>) {
   const all = [];
@@ -118,4 +118,42 @@ test("no job goes to a queue of another stream, or to one whose own task of that
     assert.throws(() => task.prepare({}, { queue }), message);
     assert.throws(() => task.schedule("name", { every: "1h", queue }), message);
   }
+});
+
+test("counts has the figures of each task, and zeros for a task without jobs", async (t) => {
+  const queue = new Fixture(t).queue();
+  const mail = queue.task("mail", ({ ok }: { ok: boolean }) => ok || Promise.reject(new Reject("no server")));
+  await queue.sendMany([true, true, true, false].map((ok) => mail.prepare({ ok })));
+  await drain(queue);
+  const { tasks, countedSince } = await eventually(async () => {
+    const counts = await queue.counts();
+    return counts.tasks.mail?.done === 3 && counts.tasks.mail.died === 1 && counts;
+  });
+  assert.deepEqual([Object.keys(tasks), tasks.mail?.failed, tasks.mail?.failureShare], [["mail"], 1, 0.25]);
+  assert.ok(tasks.mail?.run !== undefined && tasks.mail.run.p95 >= tasks.mail.run.median);
+  assert.ok(countedSince.getFullYear() > 2020 && countedSince <= new Date());
+  const none = { done: 0, failed: 0, died: 0, perSecond: 0, failureShare: 0, wait: undefined, run: undefined };
+  assert.deepEqual(tasks.other, none);
+});
+
+test("a pause with a duration ends by itself, and lifts no other pause", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue();
+  const task = queue.task("t", () => 1);
+  await queue.pause({ duration: "1h" });
+  const job = await task.send();
+  await drain(queue);
+  const { paused, pausedUntil, ready } = await queue.counts();
+  assert.deepEqual([paused, Number(pausedUntil) > Date.now(), ready], [true, true, 1]);
+  await queue.resume();
+  await queue.pause({ duration: "50ms" });
+  f.work(queue);
+  await job.result(PATIENCE);
+
+  await queue.pause();
+  await queue.pause({ duration: "1ms" });
+  await eventually(async () => (await queue.counts()).pausedUntil === undefined);
+  assert.equal((await queue.counts()).paused, true);
+  for (const wrong of [30_000, "30s", { duration: undefined }])
+    await assert.rejects(queue.pause(wrong as never), /duration/);
 });

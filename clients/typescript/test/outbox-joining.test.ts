@@ -37,6 +37,56 @@ void describe("a transaction", { concurrency: 4 }, () => {
     await assert.rejects(lost.status(), { name: "JobNotFound", message: /rolled back/ });
   });
 
+  test("shows a hook the ids of its jobs, and counts the hook's headers towards a row's size", async (t) => {
+    const shop = await Shop.open(t);
+    const { queue, ship } = await shop.process();
+    const ids: unknown[] = [];
+    queue.beforeSend((job) => {
+      ids.push(job.id);
+      job.headers.note = "x".repeat(200);
+    });
+    const many = Array.from({ length: 3_000 }, (_, n) => ship.prepare({ n }));
+    const jobs = await queue.transaction(async (client: pg.PoolClient) => {
+      const jobs = [
+        await ship.send({ n: -1 }, { unique: "a", maxDeliveries: 2 }),
+        ...(await queue.sendMany(many)).jobs,
+      ];
+      const { rows } = await client.query<{ body: string }>("SELECT body FROM keptlog_outbox ORDER BY seq");
+      assert.deepEqual(
+        rows.map(({ body }) => body.length < 1_000_000),
+        [true, true, true],
+      );
+      assert.match(String(rows[0]?.body), /"note":"x+","keptlog-limits":/);
+      assert.equal((await queue.job(String(ids.at(-1))).status()).state, "ready");
+      return jobs;
+    });
+    assert.deepEqual(
+      ids,
+      jobs.map(({ id }) => id),
+    );
+    await shop.emptied();
+    assert.deepEqual((await queue.job(String(ids.at(-1))).status()).input, { n: 2_999 });
+  });
+
+  test("that never commits runs its jobs in the inline mode, whose own transactions see its data", async (t) => {
+    const shop = await Shop.open(t);
+    const { queue, ship, ran } = await shop.process({ client: shop.client({ url: "inline" }) });
+    const count = queue.task("count", () =>
+      queue.transaction(async (client: pg.PoolClient) => {
+        await ship.send({ n: 7 });
+        return (await client.query("SELECT * FROM orders")).rowCount;
+      }),
+    );
+    const sending = queue.transaction(async (client) => {
+      await client.query("INSERT INTO orders VALUES (1, '')", []);
+      const { id } = await count.send({}, { transaction: client });
+      assert.equal(await queue.job(id).result(), 1);
+      throw ROLLBACK;
+    });
+    await assert.rejects(sending, isRollback);
+    assert.deepEqual([ran, await shop.rows(), shop.warnings], [[7], [], []]);
+  });
+
   test("sends nothing of a savepoint that is rolled back", async (t) => {
     const shop = await Shop.open(t);
     const { queue, ship } = await shop.process();

@@ -13,19 +13,27 @@ export interface Login {
   readonly secret?: Secret | undefined;
 }
 
+/** The session of a login with a password. */
+export interface OpenSession {
+  readonly authorization: string;
+  /** In milliseconds. */
+  readonly renewAfter: number;
+}
+
 /** Sends a request without credentials. */
 type Exchange = (request: Request) => Promise<Reply>;
 
 export interface Credentials {
+  readonly session?: OpenSession;
   /** The value of the header `Authorization` for the next request. It may first log in at the server. */
   authorization(exchange: Exchange): string | undefined | Promise<string>;
   /** Reports that the server has answered 401 to this value, so that the next one can be newer. */
   refused(authorization: string): void;
 }
 
-export function credentialsOf({ tokenFile, username, secret }: Login, log: Log): Credentials {
+export function credentialsOf({ tokenFile, username, secret }: Login, log: Log, session?: OpenSession): Credentials {
   if (tokenFile !== undefined) return new TokenFile(tokenFile, log);
-  if (secret !== undefined && username !== undefined) return new Session(username, secret);
+  if (secret !== undefined && username !== undefined) return new Session(username, secret, session);
   const refused = (): void => undefined;
   if (typeof secret === "function") return { authorization: () => reveal(async () => bearer(await secret())), refused };
   const fixed = secret === undefined ? undefined : bearer(secret);
@@ -88,14 +96,20 @@ const WRONG_PAUSE = 12_000;
 class Session implements Credentials {
   readonly #username: string;
   readonly #password: Secret;
-  #authorization = "";
-  #renewAt = 0;
+  #authorization: string;
+  #renewAt: number;
   #loggingIn: Promise<string> | undefined;
   #wrong: { password: string; tries: number; triedAt: number; refusal: RequestFailed } | undefined;
 
-  constructor(username: string, password: Secret) {
+  constructor(username: string, password: Secret, open: OpenSession | undefined) {
     this.#username = username;
     this.#password = password;
+    this.#authorization = open?.authorization ?? "";
+    this.#renewAt = open === undefined ? 0 : performance.now() + open.renewAfter;
+  }
+
+  get session(): OpenSession {
+    return { authorization: this.#authorization, renewAfter: this.#renewAt - performance.now() };
   }
 
   authorization(exchange: Exchange): string | Promise<string> {

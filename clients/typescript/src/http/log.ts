@@ -3,7 +3,11 @@
 /** Gets the library's warnings. `console` fits, and so do the loggers of pino and winston. */
 export interface Logger {
   warn(message: string): void;
+  /** Gets the lines of `logJobs`. Without this method, they go to `warn`. */
+  info?(message: string): void;
 }
+
+type Write = (message: string, level: keyof Logger) => void;
 
 const REPEAT_AFTER = 60_000;
 const SUBJECTS_MAX = 100;
@@ -17,19 +21,27 @@ function escaped(character: string): string {
 
 /** Passes warnings to the application's logger, and keeps a lasting problem from flooding it. */
 export class Log {
-  readonly #write: (message: string) => void;
+  readonly #write: Write;
   /** When each subject was last logged, oldest first. */
   readonly #logged = new Map<string, number>();
 
-  constructor(write: (message: string) => void) {
+  constructor(write: Write) {
     this.#write = write;
   }
 
-  /** Escapes control characters, so that an error's message cannot forge a line of the log or steer a terminal. */
   warn(text: string): void {
+    this.#log(text, "warn");
+  }
+
+  info(text: string): void {
+    this.#log(text, "info");
+  }
+
+  /** Escapes control characters, so that an error's message cannot forge a line of the log or steer a terminal. */
+  #log(text: string, level: keyof Logger): void {
     const message = text.replace(CONTROLS, escaped);
     try {
-      this.#write(message);
+      this.#write(message, level);
     } catch (error) {
       // A broken logger must not stop a worker halfway through a job.
       console.warn(message, error);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { RequestFailed, TimeoutError } from "../errors.js";
-import { type Credentials, credentialsOf, type Login } from "./credentials.js";
+import { type Credentials, credentialsOf, type Login, type OpenSession } from "./credentials.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
 import { bodyOf, failureOf, isUnavailable, type Reply } from "./replies.js";
@@ -10,6 +10,8 @@ import { type Request, Server } from "./server.js";
 export interface TransportSettings {
   readonly urls: readonly string[];
   readonly login: Login;
+  /** The session of another transport with this login, which saves this one its first login. */
+  readonly session?: OpenSession | undefined;
   readonly actAs: string | undefined;
   readonly caFile: string | undefined;
   readonly userAgent: string;
@@ -19,6 +21,8 @@ export interface TransportSettings {
 
 /** Sends authenticated requests to one of a cluster's servers, and moves on to the next when that one fails. */
 export class Transport {
+  /** Whether the server has accepted the request that has ended last. */
+  isConnected = false;
   readonly #servers: Server[];
   readonly #credentials: Credentials;
   #current = 0;
@@ -27,12 +31,12 @@ export class Transport {
     readonly settings: TransportSettings,
     readonly log: Log,
   ) {
-    const { urls, login, actAs, caFile, userAgent } = settings;
+    const { urls, login, session, actAs, caFile, userAgent } = settings;
     const headers: Record<string, string> = { "User-Agent": userAgent };
     if (actAs !== undefined) headers["Keptlog-User"] = encodeURIComponent(actAs);
     const certificates = caFile === undefined ? undefined : reloadedFile(caFile, checkedPem, log);
     this.#servers = urls.map((url) => new Server(url, headers, certificates));
-    this.#credentials = credentialsOf(login, log);
+    this.#credentials = credentialsOf(login, log, session);
   }
 
   /**
@@ -80,13 +84,19 @@ export class Transport {
   async #exchangeWith(server: Server, request: Request, authorization: string | undefined): Promise<Reply> {
     try {
       const reply = await server.exchange(request, authorization);
+      this.isConnected = reply.status < 300;
       this.noteReply(server, reply);
       return reply;
     } catch (error) {
+      this.isConnected = false;
       // A TimeoutError means that `result` has given up on a silent server.
       if (error instanceof RequestFailed ? isUnavailable(error) : error instanceof TimeoutError) this.#passOver(server);
       throw error;
     }
+  }
+
+  get session(): OpenSession | undefined {
+    return this.#credentials.session;
   }
 
   /** The server that gets the next request. */

@@ -110,7 +110,7 @@ export class Relay {
     try {
       // The application may register its provider of metrics at any time.
       this.#removeGauges ??= registerGauges(() => this.table.health());
-      await this.#sweep(this.#pass(retriesRefused), false);
+      if (!this.#client.isInline) await this.#sweep(this.#pass(retriesRefused), false);
     } catch (error) {
       // At the start, the application may still be creating the table. The next sweep reports a problem that lasts.
       if (!isFirst) this.#warn(error);

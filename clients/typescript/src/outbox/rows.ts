@@ -5,6 +5,7 @@ import { parseDuration } from "../duration.js";
 import type { PreparedJob } from "../prepared-job.js";
 import type { RemoteQueue } from "../remote-queue.js";
 import { keyHeader, keyOf, ownHeaders, partKey, type Post, REQUEST_MAX_BYTES, REQUEST_MAX_JOBS } from "../send.js";
+import { storedHeaders } from "../tracing.js";
 
 export type Kind = "job" | "replace" | "jobs" | "batch" | "withdrawn" | "cancel_job" | "cancel_name" | "cancel_bounded";
 
@@ -32,10 +33,12 @@ export interface Row extends Omit<NewRow, "kind" | "body"> {
 
 /** Some consecutive jobs of a call, which go into one row. */
 export interface Part {
-  readonly jobs: readonly PreparedJob[];
+  /** The row's id. */
+  readonly id: string;
+  readonly jobs: PreparedJob[];
   /** The caller's idempotency key, with its prefix. */
   readonly key: string | undefined;
-  readonly isBatch?: boolean;
+  readonly isBatch: boolean;
 }
 
 const VERSION_7 = /^[\da-f]{8}-[\da-f]{4}-7[\da-f]{3}-[\da-f]{4}-[\da-f]{12}$/i;
@@ -43,32 +46,63 @@ const INDEX_DIGITS = 4;
 const BATCH_MAX_JOBS = 10_000;
 /** In a row, an event gains at most so many bytes for its id, its time and the names of members. */
 const ID_AND_TIME_BYTES = 150;
-const TRACE_PREFIX = "Keptlog-Header-";
 
-/** Divides the jobs of a `sendMany` into rows. A job with a name or with its own idempotency key stays alone. */
-export function partsOf(
-  jobs: readonly PreparedJob[],
-  isBatch: boolean,
-  key: string | undefined,
-  trace: Post["traceHeaders"],
-): Part[] {
-  if (isBatch) return [{ jobs: checkedBatch(jobs), key: partKey(key, 0), isBatch }];
-  const added = ID_AND_TIME_BYTES + JSON.stringify(trace).length;
-  const parts: { jobs: PreparedJob[]; key: string | undefined }[] = [];
-  let room = 0;
-  for (const job of jobs) {
-    const isAlone = (nameOf(job) ?? job.idempotencyKey) !== undefined;
-    const bytes = isAlone
-      ? Infinity
-      : added + Buffer.byteLength(JSON.stringify([job.members, job.listed])) + Buffer.byteLength(job.data);
-    if (bytes > room || parts.at(-1)?.jobs.length === REQUEST_MAX_JOBS) {
-      parts.push({ jobs: [], key: keyOf(job) ?? partKey(key, parts.length) });
-      room = REQUEST_MAX_BYTES;
-    }
-    parts.at(-1)?.jobs.push(job);
-    room -= bytes;
+/** Divides the jobs of a call into rows. A job with a name or with its own idempotency key stays alone. */
+export class Parts {
+  readonly #all: Part[] = [];
+  readonly #key: string | undefined;
+  readonly #isBatch: boolean;
+  readonly #addedBytes: number;
+  /** How many more bytes the last part takes. */
+  #room = 0;
+
+  /** @param key the idempotency key of a `sendMany` */
+  constructor(trace: Post["traceHeaders"], key?: string, isBatch = false) {
+    this.#key = key;
+    this.#isBatch = isBatch;
+    this.#addedBytes = ID_AND_TIME_BYTES + JSON.stringify(trace).length;
   }
-  return parts;
+
+  divide(jobs: readonly PreparedJob[]): Part[] {
+    for (const job of this.#isBatch ? checkedBatch(jobs) : jobs) {
+      const bytes = this.#bytesOf(job);
+      this.#partFor(job, bytes).jobs.push(job);
+      this.#room -= bytes;
+    }
+    return this.#all;
+  }
+
+  /**
+   * Like `divide`, but each job goes through its hooks. A job's id names its row, so the row is chosen first, and can
+   * exceed its size by the headers that one job gains.
+   */
+  async divideWithHooks(jobs: readonly PreparedJob[]): Promise<Part[]> {
+    for (const job of this.#isBatch ? checkedBatch(jobs) : jobs) {
+      const part = this.#partFor(job, this.#bytesOf(job));
+      const hooked = await job.afterHooks(part.key === undefined ? jobId(part.id, part.jobs.length) : undefined);
+      part.jobs.push(hooked);
+      this.#room -= this.#bytesOf(hooked);
+    }
+    return this.#all;
+  }
+
+  #partFor(job: PreparedJob, bytes: number): Part {
+    const last = this.#all.at(-1);
+    if (last !== undefined && (this.#isBatch || (bytes <= this.#room && last.jobs.length < REQUEST_MAX_JOBS))) {
+      return last;
+    }
+    const key = keyOf(job) ?? partKey(this.#key, this.#all.length);
+    const part = { id: newId(), jobs: [], key, isBatch: this.#isBatch };
+    this.#all.push(part);
+    this.#room = REQUEST_MAX_BYTES;
+    return part;
+  }
+
+  #bytesOf(job: PreparedJob): number {
+    if ((nameOf(job) ?? job.idempotencyKey) !== undefined) return Infinity;
+    const described = JSON.stringify([job.members, job.listed]);
+    return this.#addedBytes + Buffer.byteLength(described) + Buffer.byteLength(job.data);
+  }
 }
 
 /** Refuses what the server would refuse only after the commit, when no caller is left to tell. */
@@ -84,12 +118,9 @@ export function nameOf({ members }: PreparedJob): string | undefined {
   return members.unique ?? members.replace;
 }
 
-export function jobsRow(queue: RemoteQueue, { jobs, key, isBatch }: Part, trace: Post["traceHeaders"]): NewRow {
+export function jobsRow(queue: RemoteQueue, { id, jobs, key, isBatch }: Part, trace: Post["traceHeaders"]): NewRow {
   const now = Date.now();
-  const id = newId(now);
-  const traceHeaders = Object.fromEntries(
-    Object.entries(trace).map(([name, value]) => [name.slice(TRACE_PREFIX.length).toLowerCase(), value]),
-  );
+  const traceHeaders = storedHeaders(trace);
   const events = jobs.map((job, index) => {
     const { deliver_after: delay, ...members } = job.members;
     // A row can wait for long, so its delay and its expiry count from now.
@@ -118,12 +149,12 @@ export function jobsRow(queue: RemoteQueue, { jobs, key, isBatch }: Part, trace:
 
 export function cancelJobRow(queue: RemoteQueue, id: string): NewRow {
   const body = JSON.stringify({ jobs: [{ id }], batch: true });
-  return { ...rowFor(queue, newId(Date.now()), "cancel_job"), subject: rowIdOf(id) ?? null, body };
+  return { ...rowFor(queue, newId(), "cancel_job"), subject: rowIdOf(id) ?? null, body };
 }
 
 export function cancelNameRow(queue: RemoteQueue, task: string, name: string): NewRow {
   const body = JSON.stringify({ task, name });
-  return { ...rowFor(queue, newId(Date.now()), "cancel_name"), subject: subjectOf(queue, task, name), body };
+  return { ...rowFor(queue, newId(), "cancel_name"), subject: subjectOf(queue, task, name), body };
 }
 
 function rowFor({ stream, name }: RemoteQueue, id: string, kind: Kind): Omit<NewRow, "body"> {
@@ -143,9 +174,9 @@ function hashOf(text: string): string {
 }
 
 /** Returns a UUID of version 7 whose last digits are free for the indexes of a row's jobs. */
-function newId(time: number): string {
+export function newId(): string {
   const bytes = randomBytes(14);
-  bytes.writeUIntBE(time, 0, 6);
+  bytes.writeUIntBE(Date.now(), 0, 6);
   bytes.writeUInt8(0x70 | (bytes.readUInt8(6) & 0x0f), 6);
   bytes.writeUInt8(0x80 | (bytes.readUInt8(8) & 0x3f), 8);
   return `${bytes.toString("hex")}0000`.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");

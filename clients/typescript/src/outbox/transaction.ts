@@ -53,6 +53,12 @@ export class Transaction {
     return one;
   }
 
+  /** Returns a function that runs the action inside the caller's transactions, in whatever context it is called. */
+  static carriedInto<Value>(action: () => Value): () => Value {
+    const transactions = surrounding.getStore() ?? [];
+    return () => surrounding.run(transactions, action);
+  }
+
   /** Commits if the function returns, and rolls back if it throws. Inside another transaction, it uses a savepoint. */
   static async run<Result>(pool: Pool, action: (client: Queryable) => Result): Promise<Awaited<Result>> {
     if (Transaction.rolledBack(pool) !== undefined) {

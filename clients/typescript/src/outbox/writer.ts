@@ -51,7 +51,7 @@ export function throughOutbox<Value>(
       throw new TypeError(`The queue "${queue.name}" cannot join a transaction. Give it { outbox: new Outbox(pool) }.`);
     }
   }
-  if (outbox === undefined || given === false) return call(undefined);
+  if (outbox === undefined || given === false || queue.inline !== undefined) return call(undefined);
   const failed = Transaction.rolledBack(outbox.pool);
   if (failed !== undefined && (given === undefined || given === failed.client)) {
     const advice = "To make it all the same, give it { transaction: false }.";

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import type { RemoteQueue } from "../remote-queue.js";
+import type { RunningJob } from "../task.js";
 
 /** The context in which the library was loaded. Neither a handler nor the caller of `work` can change it. */
 const clean = new AsyncResource("Keptlog");
@@ -11,10 +12,18 @@ export class JobContext {
   // Each try needs a resource of its own, because `enterWith` changes the resource in which it is called.
   readonly #resource = clean.runInAsyncScope(() => new AsyncResource("KeptlogJob"));
   #queues: readonly RemoteQueue[];
+  #job: RunningJob | undefined;
 
   /** @param queues all queues of the job's worker */
-  constructor(queues: readonly RemoteQueue[]) {
+  constructor(queues: readonly RemoteQueue[], job: RunningJob) {
     this.#queues = queues;
+    this.#job = job;
+  }
+
+  /** The job whose handler or hook is the caller, until its try has ended. */
+  static get job(): RunningJob | undefined {
+    const context = current.getStore();
+    return context && context.#job;
   }
 
   /** Whether the caller is a running handler. */
@@ -39,12 +48,15 @@ export class JobContext {
   /** Timers and promises that the handler has left behind keep this context, but they occupy no slot. */
   end(): void {
     this.#queues = [];
+    this.#job = undefined;
   }
 }
 
 /** Whether two objects stand for one queue, as far as their clients' URLs tell. */
 export function isSameQueue(one: RemoteQueue, other: RemoteQueue): boolean {
   if (one.name !== other.name || one.stream !== other.stream) return false;
+  if (one.inline !== undefined || other.inline !== undefined)
+    return one.inline !== undefined && other.inline !== undefined;
   return urlsOf(one).some((url) => urlsOf(other).includes(url));
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { WireBatch, WireClaim, WireEvent, WireWork } from "../wire.js";
+import { LIMITS_HEADER, readLimits } from "../limits.js";
+import { textOf, type WireBatch, type WireClaim, type WireEvent, type WireWork } from "../wire.js";
 import { delayed, type Release } from "./outcome.js";
 
 /** The part of a task's definition that both threads need. Its times are in milliseconds. */
@@ -38,6 +39,11 @@ export class Delivery {
   readonly count: number;
   /** How many tries the handler gets. */
   readonly limit: number;
+  /** The task's rules, with the limits of the job's send in place of its own. */
+  readonly task: TaskRules;
+  /** How many tries the job's send has asked for. */
+  readonly askedLimit: number | undefined;
+  readonly hasUnreadableLimits: boolean;
   /** The queue's limit at the time of this delivery. */
   readonly queueLimit: number;
   /** The reason with which the job last came back. */
@@ -49,13 +55,12 @@ export class Delivery {
   readonly #hasFailedForGood: boolean;
   readonly #queue: QueueRules;
 
-  constructor(
-    reply: WireWork,
-    claim: WireClaim,
-    event: WireEvent,
-    queue: QueueRules,
-    readonly task = UNKNOWN_TASK,
-  ) {
+  constructor(reply: WireWork, claim: WireClaim, event: WireEvent, queue: QueueRules, declared = UNKNOWN_TASK) {
+    const header = textOf(event.headers?.[LIMITS_HEADER]);
+    const own = header === undefined ? undefined : readLimits(header);
+    const task = (this.task = own === undefined ? declared : { ...declared, ...own });
+    this.askedLimit = own?.maxDeliveries;
+    this.hasUnreadableLimits = header !== undefined && own === undefined;
     this.count = event.delivery_count ?? 1;
     this.queueLimit = reply.max_deliveries || Infinity;
     const wanted = task.maxDeliveries ?? (queue.maxDeliveries ?? Infinity) - Number(task.hasOnDead);

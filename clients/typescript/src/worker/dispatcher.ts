@@ -4,6 +4,7 @@ import type { Transport } from "../http/transport.js";
 import { taskOf, uuidOf } from "../wire.js";
 import { Cells } from "./cells.js";
 import { Delivery } from "./delivery.js";
+import type { Probed } from "./health.js";
 import { type CrashRisk, crashRiskOf, Isolation } from "./isolation.js";
 import { type Leased, Leases } from "./leases.js";
 import type { FromKeeper, Interruption, Jobs, KeeperSettings, PoolSettings, QueueTasks } from "./messages.js";
@@ -85,7 +86,9 @@ interface Job extends Ended, Leased {
  * 4. `#checkStarts` soon takes back the jobs that have not started, and counts the time of the others.
  * 5. `#end` gets a job's outcome from the `OutcomeRing` and queues it for the next call, after which `#forget` drops the job.
  */
-export class Dispatcher {
+export class Dispatcher implements Probed {
+  gaveUpAt = 0;
+  readonly #transports: readonly Transport[];
   readonly #settings: KeeperSettings;
   readonly #post: (message: FromKeeper) => void;
   readonly #pools: Pool[];
@@ -108,6 +111,7 @@ export class Dispatcher {
 
   constructor(settings: KeeperSettings, transports: readonly Transport[], post: (message: FromKeeper) => void) {
     this.#settings = settings;
+    this.#transports = transports;
     this.#post = post;
     this.#ring = new OutcomeRing(settings.ring);
     const pools = new Map<PoolSettings, Pool>();
@@ -121,6 +125,14 @@ export class Dispatcher {
       return queue;
     });
     this.#pools = [...pools.values()];
+  }
+
+  get isConnected(): boolean {
+    return this.#transports.every((transport) => transport.isConnected);
+  }
+
+  get isBusy(): boolean {
+    return this.#pools.some((pool) => pool.busy > 0);
   }
 
   /** The first call of this method starts the work. */
@@ -340,6 +352,7 @@ export class Dispatcher {
         "A handler has not stopped after its time limit, so its job is given up and may run again beside it: " +
           `queue=${settings.name} task=${JSON.stringify(job.task)} id=${uuidOf(job)}`,
       );
+      this.gaveUpAt = performance.now();
       arrival.cells.giveUp(indexOf(job));
       this.#post({ type: "givenUp", job: job.number });
       this.#end(job, failure);

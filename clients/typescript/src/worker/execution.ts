@@ -2,6 +2,7 @@
 import { Batch } from "../batch.js";
 import { InvalidInput, KeptlogError, messageOf, Reject, Retry, Snooze } from "../errors.js";
 import { isObject, roundingIn, toJson } from "../json.js";
+import { LIMITS_HEADER } from "../limits.js";
 import { MEMBERS_HEADER } from "../members.js";
 import { readInput } from "../schema.js";
 import type { RunningJob, TaskDefinition } from "../task.js";
@@ -14,10 +15,11 @@ import { within } from "./hooks.js";
 import type { Interruption, ToKeeper } from "./messages.js";
 import {
   type Done,
-  doneWithoutResult,
+  doneWith,
   failed,
   goesBack,
   type Outcome,
+  PROGRESS_MAX_BYTES,
   putOff,
   rejected,
   type Release,
@@ -29,8 +31,6 @@ import {
 } from "./outcome.js";
 import type { WorkedQueue } from "./worked-queue.js";
 
-const RESULT_MAX_BYTES = 64 << 10;
-const PROGRESS_MAX_BYTES = 1 << 10;
 /** How long a job goes back if its task is unknown or its input does not fit. Another worker may have newer code. */
 const UNFIT_DELAY = 10_000;
 /** When such a job has been due for this long, no deployment explains it, and its tries begin to count. */
@@ -81,6 +81,7 @@ export class Execution {
   readonly #listener: ExecutionListener;
   readonly #job: RunningJob & { reason: string | undefined; stopping: boolean };
   readonly #context: JobContext;
+  readonly #began = performance.now();
   #hasFailed = false;
   #hasBegun = false;
   /** Whether the handler or a hook has read `job.signal`. Without that, nothing can tell them to stop. */
@@ -96,7 +97,7 @@ export class Execution {
     const { queue, event, delivery } = claimed;
     this.#claimed = claimed;
     this.#listener = listener;
-    this.#context = new JobContext(queue.workerQueues);
+    const { batch } = delivery;
     const scheduledFor = textOf(event.headers?.["keptlog-scheduled-for"]);
     const job = {
       id: uuidOf(event),
@@ -104,7 +105,11 @@ export class Execution {
       key: textOf(event.key),
       input: payloadOf(event),
       headers: headersOf(event),
-      batch: delivery.batch && new Batch(queue.remote, event.partition_id, delivery.batch),
+      batch:
+        batch &&
+        new Batch(queue.remote, batch, (index) => {
+          return { id: undefined, position: { partition: event.partition_id, offset: batch.from_offset + index } };
+        }),
       reason: undefined,
       stopping: false,
       deliveryCount: delivery.count,
@@ -117,11 +122,29 @@ export class Execution {
       },
     };
     this.#job = Object.defineProperty(job, "signal", LAZY_SIGNAL) as typeof job & { signal: AbortSignal };
+    this.#context = new JobContext(queue.workerQueues, this.#job);
   }
 
   /** Never throws. */
-  run(): Promise<Outcome> {
-    return this.#context.run(() => this.#deliver());
+  async run(): Promise<Outcome> {
+    const outcome = await this.#context.run(() => this.#deliver());
+    this.#context.end();
+    return outcome;
+  }
+
+  /** Writes the line that `logJobs` asks for. */
+  logEnd(outcome: Outcome): void {
+    const { queue, delivery } = this.#claimed;
+    const job = `queue=${queue.queue.name} task=${JSON.stringify(this.#job.task)} id=${this.#job.id}`;
+    const end = `outcome=${this.#nameOf(outcome)} duration_ms=${Math.round(performance.now() - this.#began)}`;
+    queue.log.info(`A try has ended: ${job} delivery=${delivery.count} ${end}`);
+  }
+
+  #nameOf(end: Outcome): string {
+    if (end.outcome === "done") return "done";
+    if (this.#interruption !== undefined) return "stopped";
+    if (goesBack(end)) return "put_off";
+    return end.outcome === "reject" || this.#claimed.delivery.isLast ? "dead" : "failed";
   }
 
   async #deliver(): Promise<Outcome> {
@@ -131,6 +154,10 @@ export class Execution {
     if (delivery.isSpent && !task.hasOnDead) return this.#spent();
     const unsafe = delivery.isSpent ? undefined : queue.whyUnsafe(task, delivery.queueLimit);
     if (unsafe !== undefined) return this.#leaveToNewerCode(`onDead of ${task.name}`, unsafe);
+    if (delivery.hasUnreadableLimits) {
+      return this.#leaveToNewerCode(`limits of ${task.name}`, `The header ${LIMITS_HEADER} cannot be read.`);
+    }
+    this.#warnOfCutLimit();
     let { input } = this.#job;
     if (!isObject(input)) return this.#reject("The job's payload is not a JSON object.");
     const rounding = roundingIn(input);
@@ -160,9 +187,18 @@ export class Execution {
       if (this.#isInterrupted()) return this.#stopped();
       const release = this.#releaseFor(task, error);
       return release.outcome === "retry" ? delivery.afterFailure(release) : release;
-    } finally {
-      this.#context.end();
     }
+  }
+
+  #warnOfCutLimit(): void {
+    const { delivery, queue } = this.#claimed;
+    const { count, askedLimit = 0, limit } = delivery;
+    if (count > 1 || askedLimit <= limit) return;
+    queue.log.atTimes(
+      `tries of ${this.#job.task}`,
+      `A job asks for ${askedLimit} tries, but the queue ${queue.queue.name} allows it only ${limit}. ` +
+        `Raise the queue's maxDeliveries: task=${JSON.stringify(this.#job.task)} id=${this.#job.id}`,
+    );
   }
 
   /** The rejection of a job whose handler must not run. */
@@ -187,11 +223,7 @@ export class Execution {
     } catch (error) {
       return this.#isInterrupted() ? RETURNED : this.#releaseFor(task, error);
     }
-    try {
-      return { outcome: "done", result: result === undefined ? undefined : toJson(result, RESULT_MAX_BYTES) };
-    } catch (error) {
-      return doneWithoutResult(`The result ${messageOf(error)}`);
-    }
+    return doneWith(result);
   }
 
   /** A handler that returns nothing useful does so in each job, so the log gets one line a minute for each task. */

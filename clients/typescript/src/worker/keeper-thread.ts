@@ -1,30 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
 // The program of the keeper's thread. The build bundles it into a text, which keeper.ts runs.
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { messageOf } from "../errors.js";
 import { adoptAddresses } from "../http/addresses.js";
 import { Log } from "../http/log.js";
 import { Transport } from "../http/transport.js";
 import { trustAuthorities } from "./authorities.js";
 import { Dispatcher } from "./dispatcher.js";
-import type { FromKeeper, KeeperSettings, ToKeeper } from "./messages.js";
+import { Health } from "./health.js";
+import type { FromKeeper, KeeperData, KeeperSettings, ToKeeper } from "./messages.js";
 
 const port = parentPort as MessagePort;
 const post = (message: FromKeeper): void => port.postMessage(message);
 
-const settings = workerData as KeeperSettings;
-const { secrets } = settings;
-adoptAddresses(settings.addresses);
-trustAuthorities(settings.authorities);
+const { healthPort } = workerData as KeeperData;
+const health = new Health();
+let secrets = new Map<number, string>();
+/** The main thread sends `start` before any message that needs it. */
+let dispatcher: Dispatcher;
 
-const transports = settings.clients.map((own, client) => {
-  const secret = secrets.has(client) ? () => secrets.get(client) as string : own.login.secret;
-  const log = new Log((message) => post({ type: "warning", client, message }));
-  return new Transport({ ...own, login: { ...own.login, secret } }, log);
-});
-const dispatcher = new Dispatcher(settings, transports, post);
+function start(settings: KeeperSettings): void {
+  ({ secrets } = settings);
+  adoptAddresses(settings.addresses);
+  trustAuthorities(settings.authorities);
+  const transports = settings.clients.map((own, client) => {
+    const secret = secrets.has(client) ? () => secrets.get(client) as string : own.login.secret;
+    const log = new Log((message) => post({ type: "warning", client, message }));
+    return new Transport({ ...own, login: { ...own.login, secret } }, log);
+  });
+  health.worker = dispatcher = new Dispatcher(settings, transports, post);
+}
 
-port.on("message", (message: ToKeeper) => {
+function receive(message: ToKeeper): void {
+  if (healthPort !== undefined) health.heard();
   switch (message.type) {
+    case "start":
+      return start(message.settings);
+    case "heartbeat":
+      return;
     case "ended":
       return dispatcher.ended(message.job, message.outcome);
     case "readRing":
@@ -46,4 +59,10 @@ port.on("message", (message: ToKeeper) => {
     case "stop":
       return dispatcher.stop();
   }
-});
+}
+
+// The messages wait until the port is open, so a worker whose port is taken claims no job.
+(healthPort === undefined ? Promise.resolve() : health.listen(healthPort)).then(
+  () => port.on("message", receive),
+  (error: unknown) => post({ type: "failed", message: `The worker cannot open its healthPort: ${messageOf(error)}` }),
+);

@@ -5,7 +5,7 @@ import { rememberHosts } from "../http/addresses.js";
 import { reveal } from "../http/credentials.js";
 import type { Transport, TransportSettings } from "../http/transport.js";
 import { defaultAuthorities } from "./authorities.js";
-import type { FromKeeper, KeeperSettings, ToKeeper } from "./messages.js";
+import type { FromKeeper, KeeperData, KeeperSettings, ToKeeper } from "./messages.js";
 import { OutcomeRing } from "./outcome-ring.js";
 import type { Outcome } from "./outcome.js";
 
@@ -28,49 +28,53 @@ export interface KeeperListener {
  * of the application's code, so this class passes it the secrets and the trusted authorities.
  */
 export class Keeper {
-  readonly #transports: readonly Transport[];
   readonly #thread: Thread;
   readonly #updateTimer: NodeJS.Timeout;
-  readonly #ring: OutcomeRing;
+  readonly #ring = new OutcomeRing();
+  #transports: readonly Transport[] = [];
   #authorities: KeeperSettings["authorities"];
   /** How many outcomes the ring has got in this turn of the event loop. */
   #written = 0;
 
-  /** @param transports the transports of the worker's queues. The thread makes its own from their settings */
-  static async start(
-    transports: readonly Transport[],
-    work: Pick<KeeperSettings, "queues" | "stopTimeout" | "drains">,
-    listener: KeeperListener,
-  ): Promise<Keeper> {
-    const secrets = new Map<number, string>();
-    const copies = transports.map(async ({ settings, urlsInTurn }, client): Promise<TransportSettings> => {
-      const { login } = settings;
-      if (typeof login.secret !== "function") return { ...settings, urls: urlsInTurn };
-      secrets.set(client, await reveal(login.secret));
-      return { ...settings, urls: urlsInTurn, login: { ...login, secret: undefined } };
-    });
-    const clients = await Promise.all(copies);
-    const addresses = await rememberHosts(clients.flatMap(({ urls }) => urls));
-    const authorities = defaultAuthorities(clients);
-    const ring = new OutcomeRing().memory;
-    return new Keeper(transports, { ...work, clients, secrets, addresses, authorities, ring }, listener);
-  }
-
-  private constructor(transports: readonly Transport[], settings: KeeperSettings, listener: KeeperListener) {
-    this.#transports = transports;
-    this.#ring = new OutcomeRing(settings.ring);
-    this.#authorities = settings.authorities;
+  /** Creates the thread, which loads and opens its health port while the worker sets its queues up. */
+  constructor(workerData: KeeperData, listener: KeeperListener) {
     // Without execArgv and NODE_OPTIONS, the application's loaders and instrumentation stay out of this thread.
     const env = { ...process.env, NODE_OPTIONS: "" };
-    this.#thread = new Thread(KEEPER_PROGRAM, { eval: true, workerData: settings, execArgv: [], env });
+    this.#thread = new Thread(KEEPER_PROGRAM, { eval: true, workerData, execArgv: [], env });
     this.#thread.on("message", (message: FromKeeper) => listener.receive(message));
     this.#thread.on("error", (cause) => {
       listener.died(new KeptlogError(`The thread that extends leases has failed: ${messageOf(cause)}`, { cause }));
     });
     this.#updateTimer = setInterval(() => {
+      if (workerData.healthPort !== undefined) this.post({ type: "heartbeat" });
       this.#passSecretsOn();
       this.#passAuthoritiesOn();
     }, UPDATE_INTERVAL);
+  }
+
+  /**
+   * Gives the thread its queues. The other methods but `close` may only be called afterwards.
+   *
+   * @param transports the transports of the worker's queues. The thread makes its own from their settings
+   */
+  async start(
+    transports: readonly Transport[],
+    work: Pick<KeeperSettings, "queues" | "stopTimeout" | "drains">,
+  ): Promise<void> {
+    const secrets = new Map<number, string>();
+    const copies = transports.map(async ({ settings, urlsInTurn, session }, client): Promise<TransportSettings> => {
+      const copy = { ...settings, urls: urlsInTurn, session };
+      const { login } = settings;
+      if (typeof login.secret !== "function") return copy;
+      secrets.set(client, await reveal(login.secret));
+      return { ...copy, login: { ...login, secret: undefined } };
+    });
+    const clients = await Promise.all(copies);
+    const addresses = await rememberHosts(clients.flatMap(({ urls }) => urls));
+    const authorities = defaultAuthorities(clients);
+    [this.#transports, this.#authorities] = [transports, authorities];
+    const ring = this.#ring.memory;
+    this.post({ type: "start", settings: { ...work, clients, secrets, addresses, authorities, ring } });
   }
 
   post(message: ToKeeper): void {

@@ -26,6 +26,11 @@ export interface QueueTasks {
 }
 
 /** The `workerData` of the keeper. */
+export interface KeeperData {
+  readonly healthPort: number | undefined;
+}
+
+/** What the keeper needs for its work. It gets this when the queues are set up. */
 export interface KeeperSettings {
   readonly clients: readonly TransportSettings[];
   /** The present value of each secret that the application supplies through a function, by the index of its client. */
@@ -43,6 +48,8 @@ export interface KeeperSettings {
 }
 
 export type ToKeeper =
+  | { type: "start"; settings: KeeperSettings }
+  | { type: "heartbeat" }
   | { type: "tasks"; tasks: QueueTasks[] }
   | { type: "concurrency"; pools: readonly PoolSettings[] }
   | { type: "progress"; job: number; json: string }
@@ -75,4 +82,5 @@ export type FromKeeper =
   | { type: "ping" }
   | { type: "warning"; client: number; message: string }
   | { type: "refused"; message: string; refusal: Refusal }
+  | { type: "failed"; message: string }
   | { type: "stopped" };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { inspect } from "node:util";
-import { Reject, Retry, Snooze } from "../errors.js";
+import { messageOf, Reject, Retry, Snooze } from "../errors.js";
+import { toJson } from "../json.js";
 
 /** The outcome of a job that is not done, with its members as they are on the wire. */
 export interface Release {
@@ -30,6 +31,8 @@ export const RETURNED: Release = { outcome: "return" };
 /** Gives back a job whose handler has not started. Its delivery does not count, and the job can still expire. */
 export const UNSTARTED: Release = { outcome: "unstarted" };
 
+export const PROGRESS_MAX_BYTES = 1 << 10;
+const RESULT_MAX_BYTES = 64 << 10;
 const REASON_MAX_BYTES = 255;
 const DETAIL_MAX_BYTES = 8 << 10;
 /** The server refuses a longer delay. */
@@ -38,6 +41,15 @@ const DELAY_MAX = 30 * 86_400_000;
 const CAUSES_MAX = 8;
 
 const scratch = Buffer.alloc(DETAIL_MAX_BYTES);
+
+/** The outcome of a handler that has returned this value. */
+export function doneWith(result: unknown): Done {
+  try {
+    return { outcome: "done", result: result === undefined ? undefined : toJson(result, RESULT_MAX_BYTES) };
+  } catch (error) {
+    return doneWithoutResult(`The result ${messageOf(error)}`);
+  }
+}
 
 export function doneWithoutResult(why: string): Done {
   return { outcome: "done", result: undefined, resultError: beginning(why, REASON_MAX_BYTES) };

@@ -40,7 +40,7 @@ export async function keepDeclaring(
       // The worker's claims report an outage, refused credentials and a deleted queue.
       if (error instanceof RequestFailed && (isOutage(error) || [401, 403, 404].includes(error.status))) continue;
       const warning = `The queue "${queue.name}" could not be declared again. ${String(error)}`;
-      queue.remote.transport.log.atTimes("declare", warning);
+      queue.client.log.atTimes("declare", warning);
     }
   }
 }

@@ -13,6 +13,7 @@ const nextTick = process.nextTick.bind(process);
 
 interface SlotsListener extends ExecutionListener {
   ended(job: number, outcome: Outcome): void;
+  readonly logsJobs: boolean;
 }
 
 interface Waiting extends ClaimedJob {
@@ -123,10 +124,11 @@ export class Slots {
   #end(number: number, outcome: Outcome): void {
     const running = this.#running.get(number);
     if (running === undefined) return;
-    const { job, pool } = running;
+    const { job, pool, execution } = running;
     this.#running.delete(number);
     pool.busy--;
     this.#listener.ended(number, outcome);
+    if (this.#listener.logsJobs) execution.logEnd(outcome);
     if (outcome.outcome === "done") {
       if (job.successor !== undefined) pool.ready.push(job.successor);
     } else {

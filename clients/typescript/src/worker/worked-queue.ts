@@ -97,7 +97,7 @@ export function checkTasks(queue: Queue): void {
   }
 }
 
-function ambiguity(name: string, tasks: readonly TaskDefinition[]): string {
+export function ambiguity(name: string, tasks: readonly TaskDefinition[]): string {
   const queues = tasks.map(({ queue }) => `"${queue.name}"`).join(" and ");
   return `The task ${JSON.stringify(name)} is ambiguous, because the queues ${queues} declare it. Rename one of them.`;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { once } from "node:events";
-import { RequestFailed } from "../errors.js";
+import { KeptlogError, RequestFailed } from "../errors.js";
 import { isOutage } from "../http/replies.js";
 import { retrying } from "../http/retry.js";
 import type { Transport } from "../http/transport.js";
@@ -20,6 +20,8 @@ export interface WorkerSettings {
   /** In milliseconds. */
   readonly shutdownTimeout: number;
   readonly onFailure: ExecutionListener["onFailure"];
+  readonly logsJobs: boolean;
+  readonly healthPort: number | undefined;
   /** Makes the worker end when no job is due, and leave the schedules alone. This is for tests. */
   readonly drains: boolean;
 }
@@ -45,6 +47,7 @@ export class Worker {
   /** Aborted when the worker waits for nothing any more, not even for its requests. */
   readonly #ended = new AbortController();
   #transports: Transport[] = [];
+  /** Set when the keeper has got the queues. */
   #keeper: Keeper | undefined;
   #failure: Error | undefined;
   #shutdownTimer: NodeJS.Timeout | undefined;
@@ -57,6 +60,7 @@ export class Worker {
       post: (message) => this.#keeper?.post(message),
       ended: (job, outcome) => this.#keeper?.ended(job, outcome),
       onFailure: settings.onFailure,
+      logsJobs: settings.logsJobs,
     });
   }
 
@@ -65,10 +69,12 @@ export class Worker {
     const others = [...workers].flatMap((other) => (other.#isStopping ? [] : other.#queues));
     refuseDuplicates(this.#queues, others);
     const scheduled = this.#settings.drains ? [] : this.#queues;
+    const { healthPort } = this.#settings;
+    const keeper = new Keeper({ healthPort }, { receive: this.#receive, died: this.#keeperDied });
     workers.add(this);
     for (const queue of scheduled) queue.workerCount++;
     try {
-      await this.#start();
+      await this.#start(keeper);
       if (!this.#isStopping) {
         // The keeper begins to claim when it knows the tasks.
         this.#passTasksOn();
@@ -84,7 +90,7 @@ export class Worker {
       taskListeners.delete(this.#passTasksOn);
       for (const queue of scheduled) queue.workerCount--;
       workers.delete(this);
-      await this.#keeper?.close();
+      await keeper.close();
     }
     if (this.#failure !== undefined) throw this.#failure;
   }
@@ -110,7 +116,7 @@ export class Worker {
     return this.#stopping.signal.aborted;
   }
 
-  async #start(): Promise<void> {
+  async #start(keeper: Keeper): Promise<void> {
     const { signal } = this.#stopping;
     const { pools, drains, shutdownTimeout } = this.#settings;
     // A test should fail soon if its server is away. A real worker waits for it.
@@ -132,9 +138,9 @@ export class Worker {
     const queues = this.#worked.map(({ remote, groupPath, pool }) => {
       return { name: remote.name, client: transports.indexOf(remote.transport), groupPath, pool };
     });
-    const listener = { receive: this.#receive, died: this.#keeperDied };
-    const start = () => Keeper.start(transports, { queues, stopTimeout: shutdownTimeout, drains }, listener);
-    this.#keeper = await retrying((transports[0] as Transport).log, policy, start);
+    const start = () => keeper.start(transports, { queues, stopTimeout: shutdownTimeout, drains });
+    await retrying((transports[0] as Transport).log, policy, start);
+    this.#keeper = keeper;
   }
 
   readonly #passTasksOn = (): void => {
@@ -163,6 +169,8 @@ export class Worker {
       case "refused":
         this.#failure ??= new RequestFailed(message.message, message.refusal);
         return this.stop();
+      case "failed":
+        return this.#keeperDied(new KeptlogError(message.message));
       case "stopped":
         return this.#ended.abort();
     }
