@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { lossOf } from "./losses.js";
+import { isPlain, lossOf } from "./losses.js";
 
 /** The type that a value has after it has travelled as JSON. A `Date`, for example, arrives as a string. */
 export type AsJson<Value> = unknown extends Value
@@ -34,21 +34,25 @@ export function toJson(value: unknown, maxBytes: number, sorts = false): string 
     if (member === undefined && !wasRoot && !Array.isArray(this)) return member;
     const loss = lossOf(member, this[key]);
     if (loss !== undefined) throw new TypeError(`${wasRoot ? "it" : `"${key}"`} is ${loss}`);
-    if (wasRoot && sorts && isObject(member)) {
-      return Object.fromEntries(Object.entries(member).sort(([one], [other]) => (one < other ? -1 : 1)));
-    }
+    if (wasRoot && sorts && isObject(member)) return sorted(member);
     const text = typeof member === "number" ? exactText(member) : undefined;
     return text === undefined ? member : exactJson.rawJSON(text);
   }
   let json: string;
   try {
-    json = JSON.stringify(value, replace);
+    // A replacer makes JSON.stringify several times as slow, so only the values that need it get it.
+    if (!isPlain(value)) json = JSON.stringify(value, replace);
+    else json = JSON.stringify(sorts && isObject(value) && value.toJSON === undefined ? sorted(value) : value);
   } catch (error) {
     throw new TypeError(`cannot be JSON: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   }
   const bytes = Buffer.byteLength(json);
   if (bytes > maxBytes) throw new TypeError(`has ${bytes} bytes of JSON, but at most ${maxBytes} are allowed.`);
   return json;
+}
+
+function sorted(object: object): object {
+  return Object.fromEntries(Object.entries(object).sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
 /** The text for a number that `JSON.stringify` would write as another one. It pads 2^60 with zeros, for example. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Finds what `JSON.stringify` would silently drop or change in one value. Its members are checked in their own turn.
+// Finds what `JSON.stringify` would silently drop or change in a value.
 import { types } from "node:util";
 
 const COPY_IT = "Send a plain object with the members that you need, or add a toJSON method.";
@@ -10,11 +10,40 @@ const ADVICE: Record<string, string | undefined> = {
   Promise: "Await it first.",
 };
 
+/** A value that contains itself reaches this depth at once. */
+const PLAIN_DEPTH_MAX = 64;
+const DATE_TO_JSON: unknown = Reflect.get(Date.prototype, "toJSON");
+
 /** What the instances of each prototype lose, or an empty text if they lose nothing. */
 const inheritedLosses = new WeakMap<object, string>();
 
 /**
- * Describes a value that JSON cannot carry and gives advice, or returns undefined if it can.
+ * Whether a whole value has only plain objects, arrays, dates, texts and exact numbers, which lose nothing. This is much
+ * faster than `lossOf` for each member. It also returns false for some values that are fine, such as instances.
+ */
+export function isPlain(value: unknown, depth = 0): boolean {
+  if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER && !Object.is(value, -0);
+  if (typeof value !== "object") return typeof value === "string" || typeof value === "boolean";
+  if (value === null) return true;
+  if (depth === PLAIN_DEPTH_MAX) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  const { toJSON } = value as { toJSON?: unknown };
+  if (toJSON !== undefined) return toJSON === DATE_TO_JSON && types.isDate(value) && !Number.isNaN(value.getTime());
+  if (Array.isArray(value)) {
+    for (let index = 0; index < value.length; index++) if (!isPlain(value[index], depth + 1)) return false;
+    return Object.keys(value).length === value.length;
+  }
+  if (prototype !== Object.prototype) return false;
+  const members = Object.values(value);
+  for (const member of members) if (member !== undefined && !isPlain(member, depth + 1)) return false;
+  return (
+    Object.getOwnPropertyNames(value).length === members.length && Object.getOwnPropertySymbols(value).length === 0
+  );
+}
+
+/**
+ * Describes a value that JSON cannot carry and gives advice, or returns undefined if it can. Its members are checked
+ * in their own turn.
  *
  * @param value what `toJSON` has returned for the original, if it has that method
  */
