@@ -281,8 +281,12 @@ export class Dispatcher implements Probed {
     const [oldest = job] = this.#jobs.values();
     const name = [arrival.queue.index, job.id, job.offset, delivery.count].join(" ");
     const { wait, delay } = this.#isolation.plan(name, oldest.arrival.time);
+    const why =
+      job.risk === "lastDelivery"
+        ? "waits for another worker, because a job in this one may crash it"
+        : "waits for an idle worker after an expired lease";
     // The hook `onDead` still needs the reason of the last try.
-    const reason = (delivery.isSpent && delivery.lastReason) || "waits for an idle worker after an expired lease";
+    const reason = (delivery.isSpent && delivery.lastReason) || why;
     if (wait === 0) return void this.#takeBack(job, putOff(reason, delay));
     this.#alone = job;
     arrival.timer = setTimeout(() => {
