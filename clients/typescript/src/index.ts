@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-export type { Counts, JobSelection, ListOptions, PauseOptions, TaskCounts, WorkerStatus } from "./admin.js";
-export type { Batch } from "./batch.js";
-export { Client, type ClientOptions } from "./client.js";
-export { currentJob, logFields } from "./current-job.js";
-export type { Duration, Time } from "./duration.js";
+export type { Duration, Time } from "./base/duration.js";
 export {
   InvalidInput,
   JobFailed,
@@ -16,18 +12,25 @@ export {
   SendUnconfirmed,
   Snooze,
   TimeoutError,
-} from "./errors.js";
+} from "./base/errors.js";
+export type { AsJson } from "./base/json.js";
+export type { JobState, SkipReason } from "./base/states.js";
+export type { JobStatus } from "./base/status.js";
 export type { Logger } from "./http/log.js";
-export type { Job, ResultOptions } from "./job.js";
-export type { AsJson } from "./json.js";
-export type { NamedJob, NamedOptions } from "./named-job.js";
-export type { Queryable, TransactionClient } from "./outbox/database.js";
-export { Outbox, type OutboxHealth } from "./outbox/outbox.js";
-export type { OutgoingJob, PreparedJob, SendHook, SendOptions, TransactionOptions } from "./prepared-job.js";
-export { Queue, type QueueOptions } from "./queue.js";
-export type { ScheduleOptions, ScheduleStatus } from "./schedule.js";
-export type { SendManyOptions, SentJobs } from "./send-many.js";
-export type { SentJob } from "./send.js";
-export type { JobState, JobStatus, SkipReason } from "./status.js";
-export type { AroundHook, Handler, RunningJob, Task, TaskOptions } from "./task.js";
-export { work, type WorkOptions } from "./work.js";
+export type { Counts, JobSelection, ListOptions, PauseOptions, TaskCounts, WorkerStatus } from "./jobs/admin.js";
+export type { Batch } from "./jobs/batch.js";
+export type { Job, ResultOptions, SentJob } from "./jobs/job.js";
+export type { Queryable, TransactionClient, TransactionOptions } from "./outbox/database.js";
+export type { OutboxHealth } from "./outbox/health.js";
+export { Outbox } from "./outbox/outbox.js";
+export { Queue } from "./queue.js";
+export { Client, type ClientOptions } from "./remote/client.js";
+export { currentJob, logFields } from "./tasks/current-job.js";
+export type { QueueOptions } from "./tasks/declared-queue.js";
+export type { AroundHook, Handler, OutgoingJob, RunningJob, SendHook } from "./tasks/handler.js";
+export type { NamedJob, NamedOptions } from "./tasks/named-job.js";
+export type { PreparedJob, SendOptions } from "./tasks/prepared-job.js";
+export type { ScheduleOptions, ScheduleStatus } from "./tasks/schedule.js";
+export type { SendManyOptions, SentJobs } from "./tasks/send-many.js";
+export type { Task, TaskOptions } from "./tasks/task.js";
+export { work, type WorkOptions } from "./worker/work.js";

@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import type { AsJson } from "./base/json.js";
+import { checkName } from "./base/options.js";
+import type { Schema } from "./base/schema.js";
+import type { JobStatus } from "./base/status.js";
 import {
   type Counts,
   counts,
@@ -11,85 +15,25 @@ import {
   resume,
   workers,
   type WorkerStatus,
-} from "./admin.js";
-import { Client, defaultClient, forcedInline, variable } from "./client.js";
-import { Declarations } from "./declarations.js";
-import { Job } from "./job.js";
-import type { AsJson } from "./json.js";
-import { NamedJob, type NamedOptions } from "./named-job.js";
-import { checkName, checkOptions } from "./options.js";
+} from "./jobs/admin.js";
+import { Job, type SentJob } from "./jobs/job.js";
 import type { Queryable, TransactionClient } from "./outbox/database.js";
-import { Outbox } from "./outbox/outbox.js";
 import { Transaction } from "./outbox/transaction.js";
-import { encodeInput, PreparedJob, type SendHook, type SendOptions } from "./prepared-job.js";
-import { SERVER_OPTIONS, type ServerOptions, toWire, type WireOption } from "./queue-options.js";
-import { RemoteQueue } from "./remote-queue.js";
-import { listSchedules, type Schedule, type ScheduleStatus } from "./schedule.js";
-import type { Schema } from "./schema.js";
-import { sendMany, type SendManyOptions, type SentJobs } from "./send-many.js";
-import { send, type SentJob } from "./send.js";
-import type { JobStatus } from "./status.js";
-import {
-  type AnyTask,
-  type AroundHook,
-  defineTask,
-  type Handler,
-  type SendArguments,
-  Task,
-  type TaskDefinition,
-  type TaskOptions,
-} from "./task.js";
-import { register } from "./task-registry.js";
-import { work, type WorkOptions } from "./work.js";
-
-export interface QueueOptions extends ServerOptions {
-  /** The stream that has the queue. Default: `KEPTLOG_CLIENT_STREAM`, or else `tasks`. */
-  stream?: string | undefined;
-  /** Default: a client that reads the `KEPTLOG_CLIENT_*` variables. */
-  client?: Client | undefined;
-  /** Lets the queue's sends and cancellations join database transactions. Queues can share one. */
-  outbox?: Outbox | undefined;
-}
+import { Declarations } from "./tasks/declarations.js";
+import { DeclaredQueue } from "./tasks/declared-queue.js";
+import type { AroundHook, Handler, SendHook } from "./tasks/handler.js";
+import { NamedJob, type NamedOptions } from "./tasks/named-job.js";
+import { encodeInput, PreparedJob, type SendOptions } from "./tasks/prepared-job.js";
+import { listSchedules, type ScheduleStatus } from "./tasks/schedule.js";
+import { sendMany, type SendManyOptions, type SentJobs } from "./tasks/send-many.js";
+import { send } from "./tasks/send.js";
+import { register } from "./tasks/task-registry.js";
+import { type AnyTask, defineTask, type SendArguments, Task, type TaskOptions } from "./tasks/task.js";
+import { work, type WorkOptions } from "./worker/work.js";
 
 /** A queue of jobs, and the tasks that run them. It makes no request before its first use, which creates it if needed. */
-export class Queue {
-  readonly name: string;
-  /** @internal */
-  readonly tasks = new Map<string, TaskDefinition>();
-  /** @internal */
-  readonly declaredSchedules = new Map<string, Schedule>();
-  /** @internal In the order of their declaration, so the first is the outermost. */
-  readonly hooks: AroundHook[] = [];
-  /** @internal In the order of their declaration. */
-  readonly sendHooks: SendHook[] = [];
-  /** @internal How many workers of this process have set the queue's schedules and are still running. */
-  workerCount = 0;
-  /** @internal */
-  readonly outbox: Outbox | undefined;
+export class Queue extends DeclaredQueue {
   readonly #taskNames = new Declarations();
-  readonly #scheduleNames = new Declarations();
-  readonly #stream: string | undefined;
-  readonly #client: Client | undefined;
-  readonly #options: WireOption[];
-  readonly #remotes = new WeakMap<Client, RemoteQueue>();
-
-  /** @param name up to 80 letters, digits, `-` and `_`. With `.fifo` at its end, the jobs of a key keep their order */
-  constructor(name: string, options: QueueOptions = {}) {
-    checkName(name, "A queue's name");
-    checkOptions(options, [...SERVER_OPTIONS, "stream", "client", "outbox"], "A queue");
-    if (options.client !== undefined && !(options.client instanceof Client)) {
-      throw new TypeError("client must be a Client, such as new Client({ url }).");
-    }
-    if (options.outbox !== undefined && !(options.outbox instanceof Outbox)) {
-      throw new TypeError("outbox must be an Outbox, such as new Outbox(pool).");
-    }
-    this.name = name;
-    this.#stream = options.stream;
-    this.#client = options.client;
-    this.#options = toWire(options);
-    this.outbox = options.outbox;
-    this.outbox?.relay.attach(this);
-  }
 
   /** Declares a task. Its input is an object, and both the input and the result travel as JSON. */
   task<Name extends string, Input extends object, Result>(
@@ -154,7 +98,7 @@ export class Queue {
   ): PreparedJob<Named["~types"]["result"]>;
   prepare(task: string, input: unknown = {}, options: SendOptions = {}): PreparedJob {
     if (options.transaction !== undefined) throw new TypeError("Give the transaction to sendMany, and not to prepare.");
-    return new PreparedJob(this, task, encodeInput(input, task, options), options);
+    return PreparedJob.of(this, task, encodeInput(input, task, options), options);
   }
 
   /** Stores a batch: all of these jobs and a last one, or none. The last job runs when the others have ended. */
@@ -244,39 +188,6 @@ export class Queue {
   /** Runs this queue's jobs until the process gets SIGTERM or SIGINT, or `signal` is aborted. */
   work(options?: WorkOptions): Promise<void> {
     return work([this], options);
-  }
-
-  /** @internal */
-  addSchedule(schedule: Schedule): void {
-    // A module that is loaded again repeats the declarations that the worker has already set.
-    if (this.workerCount > 0 && !this.declaredSchedules.has(schedule.name)) {
-      throw new TypeError(
-        `A worker of "${this.name}" has already started, so it would never set the schedule "${schedule.name}". ` +
-          "Declare the schedule earlier, or use setSchedule.",
-      );
-    }
-    if (!this.#scheduleNames.tryAdd(schedule.name)) {
-      throw new TypeError(`The queue "${this.name}" already has a schedule "${schedule.name}".`);
-    }
-    this.declaredSchedules.set(schedule.name, schedule);
-  }
-
-  /** @internal */
-  get stream(): string {
-    return this.#stream ?? variable("STREAM") ?? "tasks";
-  }
-
-  /** @internal */
-  get client(): Client {
-    if (forcedInline.calls > 0) return forcedInline.client;
-    // The helper for tests replaces the default client, and the queue then moves to that client's server.
-    return this.#client ?? defaultClient();
-  }
-
-  /** @internal */
-  get remote(): RemoteQueue {
-    const create = (client: Client) => new RemoteQueue(client, this.stream, this.name, this.#options, this.outbox);
-    return this.#remotes.getOrInsertComputed(this.client, create);
   }
 }
 

@@ -4,11 +4,11 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
-import { anyVariable, forcedInline, resetDefaultClient } from "./client.js";
-import { KeptlogError } from "./errors.js";
-import { checkOptions } from "./options.js";
+import { KeptlogError } from "./base/errors.js";
+import { checkOptions } from "./base/options.js";
 import type { Queue } from "./queue.js";
-import { settingsOf } from "./work.js";
+import { anyVariable, forcedInline, resetDefaultClient } from "./remote/client.js";
+import { settingsOf } from "./worker/work.js";
 import { Worker } from "./worker/worker.js";
 
 export interface TestServerOptions {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import type { RunningJob } from "keptlog";
 import { api, eventually, Fixture, inState, PATIENCE } from "./support/fixture.js";
 
 const fail = () => Promise.reject(new Error("broken"));
@@ -13,7 +14,7 @@ test("a send's tries replace those of its task in both directions, up to the que
   const tries = new Map<number, boolean[]>();
   const dead: number[] = [];
   const onDead = ({ asked }: { asked: number }) => dead.push(asked);
-  const task = queue.task("t", { maxDeliveries: 2, onDead }, ({ asked }: { asked: number }, job) => {
+  const task = queue.task("t", { maxDeliveries: 2, onDead }, ({ asked }: { asked: number }, job: RunningJob) => {
     tries.getOrInsert(asked, []).push(job.lastDelivery);
     return fail();
   });

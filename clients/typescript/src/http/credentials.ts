@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { Secret } from "../client.js";
-import { KeptlogError, messageOf, RequestFailed } from "../errors.js";
+import { KeptlogError, messageOf, RequestFailed } from "../base/errors.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";
 import { bodyOf, type Reply } from "./replies.js";
-import { REQUEST_TIMEOUT, type Request } from "./server.js";
+import type { Secret } from "./secret.js";
+import { type Request, REQUEST_TIMEOUT } from "./server.js";
 
 /** How a client proves who it is. It has a token's file, or a password with a username, or a token, or nothing. */
 export interface Login {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { readFileSync } from "node:fs";
-import { KeptlogError, messageOf } from "../errors.js";
+import { KeptlogError, messageOf } from "../base/errors.js";
 import type { Log } from "./log.js";
 
 /**

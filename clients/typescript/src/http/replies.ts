@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed } from "../errors.js";
-import { isObject, tryParse } from "../json.js";
+import { RequestFailed } from "../base/errors.js";
+import { isObject, tryParse } from "../base/json.js";
 
 export interface Reply {
   readonly status: number;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { setTimeout as sleep } from "node:timers/promises";
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
 import type { Log } from "./log.js";
 import { isTransient } from "./replies.js";
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
 import { Batcher } from "./batcher.js";
 import { failureOf, isTransient, type Reply, replyHeaders } from "./replies.js";
 import { NotSent, REQUEST_TIMEOUT } from "./server.js";

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed, TimeoutError } from "../errors.js";
+import { RequestFailed, TimeoutError } from "../base/errors.js";
 import { type Credentials, credentialsOf, type Login, type OpenSession } from "./credentials.js";
 import type { Log } from "./log.js";
 import { reloadedFile } from "./reloaded-file.js";

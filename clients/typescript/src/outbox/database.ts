@@ -72,3 +72,11 @@ export async function rowsOf<Row>(connection: Queryable, text: string, values: u
   if (!Array.isArray(rows)) throw new TypeError("A transaction's query must resolve to { rows }, or to the rows.");
   return rows as Row[];
 }
+
+export interface TransactionOptions {
+  /**
+   * A transaction of the outbox's database, which its caller commits. `false` makes the call at once, whatever becomes
+   * of the surrounding transaction. By default, a call joins that of `queue.transaction`.
+   */
+  transaction?: Queryable | false | undefined;
+}

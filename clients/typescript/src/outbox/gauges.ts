@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import { openTelemetry } from "../tracing.js";
-import type { OutboxHealth } from "./outbox.js";
+import { openTelemetry } from "../base/tracing.js";
+import type { OutboxHealth } from "./health.js";
 
 const GAUGES = [
   ["rows", "{row}", "The rows in the outbox's table"],

@@ -1,19 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import { isPool, type Pool } from "./database.js";
+import type { OutboxHealth } from "./health.js";
 import { Relay } from "./relay.js";
 import { TABLE_SQL } from "./table.js";
 import { UnsentJobs } from "./unsent.js";
-
-/** What waits in the table, from all processes. */
-export interface OutboxHealth {
-  rows: number;
-  /** How many rows the server has refused. */
-  refused: number;
-  /** The seconds since the oldest row was written, or 0. */
-  age: number;
-  /** The reason for one of the refused rows. */
-  error: string | undefined;
-}
 
 /**
  * Lets jobs commit with your data in PostgreSQL. A transaction writes its jobs into a table, and this process sends

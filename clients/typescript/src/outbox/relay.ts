@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import { AsyncLocalStorage } from "node:async_hooks";
-import { type Client, defaultClient } from "../client.js";
-import { messageOf } from "../errors.js";
+import { messageOf } from "../base/errors.js";
 import { Batcher } from "../http/batcher.js";
 import { pause } from "../http/retry.js";
-import type { Queue } from "../queue.js";
-import { RemoteQueue } from "../remote-queue.js";
+import { type Client, defaultClient } from "../remote/client.js";
+import { RemoteQueue } from "../remote/remote-queue.js";
 import type { NodePool, Queryable } from "./database.js";
 import { registerGauges } from "./gauges.js";
 import { OpenTransactions } from "./open-transactions.js";
@@ -24,6 +23,13 @@ const OWN_TRANSACTIONS_MAX = 10_000;
 const OTHER_QUEUES_MAX = 1_000;
 const DRAINED_ROWS_MAX = 100_000;
 
+/** A queue that has this outbox. Its client can change, as it does between tests. */
+interface AttachedQueue {
+  readonly name: string;
+  readonly client: Client;
+  readonly remote: RemoteQueue;
+}
+
 /** Runs the relay's work outside the trace and the transaction of the call that has woken it. */
 const detached = AsyncLocalStorage.snapshot();
 
@@ -37,7 +43,7 @@ export class Relay {
   readonly #pool: NodePool;
   readonly #open: OpenTransactions;
   /** The queues that have this outbox, by their names. The first one's client also serves those that they lack. */
-  readonly #queues = new Map<string, Queue>();
+  readonly #queues = new Map<string, AttachedQueue>();
   readonly #otherQueues = new Map<string, RemoteQueue>();
   /** The committed transactions of this process that wait for a round, or are in one. */
   readonly #own = new Set<string>();
@@ -54,7 +60,7 @@ export class Relay {
   }
 
   /** The first queue starts the sweeps, because only a queue knows the server. */
-  attach(queue: Queue): void {
+  attach(queue: AttachedQueue): void {
     this.#queues.set(queue.name, queue);
     this.#sweepTimer ??= detached(() => setTimeout(() => void this.#sweepAgain(true), 0).unref());
   }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The requests that a relay makes for a row. Each function tries once, and throws RequestFailed unless it succeeds.
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
+import type { WireAnswer, WireReceipt } from "../base/wire.js";
 import { bodyOf, isRefusal } from "../http/replies.js";
 import { REQUEST_TIMEOUT } from "../http/server.js";
-import type { Place, RemoteQueue } from "../remote-queue.js";
-import { EVENTS_TYPE } from "../send.js";
-import type { WireAnswer, WireReceipt } from "../wire.js";
+import { EVENTS_TYPE } from "../remote/encoded-job.js";
+import type { Place, RemoteQueue } from "../remote/remote-queue.js";
 import type { Kind, NewRow } from "./rows.js";
 
 const QUERIES: Partial<Record<Kind, string>> = { job: "", jobs: "", batch: "last=true", withdrawn: "withdrawn=true" };

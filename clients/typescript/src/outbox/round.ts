@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
 import { Batcher } from "../http/batcher.js";
 import { isTransient, isUnavailable } from "../http/replies.js";
-import type { RemoteQueue } from "../remote-queue.js";
+import type { RemoteQueue } from "../remote/remote-queue.js";
 import { sendRow, withBound } from "./requests.js";
 import type { Row } from "./rows.js";
 import { RELATED_ROWS, ROUND_ROWS, type Table } from "./table.js";

@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // Makes the rows of the calls. docs/reference/outbox.md describes them, because all three libraries share the table.
 import { hash, randomBytes } from "node:crypto";
-import { parseDuration } from "../duration.js";
-import type { PreparedJob } from "../prepared-job.js";
-import type { RemoteQueue } from "../remote-queue.js";
-import { keyHeader, keyOf, ownHeaders, partKey, type Post, REQUEST_MAX_BYTES, REQUEST_MAX_JOBS } from "../send.js";
-import { storedHeaders } from "../tracing.js";
+import { parseDuration } from "../base/duration.js";
+import { storedHeaders } from "../base/tracing.js";
+import {
+  type EncodedJob,
+  keyHeader,
+  keyOf,
+  ownHeaders,
+  partKey,
+  type Post,
+  REQUEST_MAX_BYTES,
+  REQUEST_MAX_JOBS,
+} from "../remote/encoded-job.js";
+import type { RemoteQueue } from "../remote/remote-queue.js";
 
 export type Kind = "job" | "replace" | "jobs" | "batch" | "withdrawn" | "cancel_job" | "cancel_name" | "cancel_bounded";
 
@@ -32,10 +40,10 @@ export interface Row extends Omit<NewRow, "kind" | "body"> {
 }
 
 /** Some consecutive jobs of a call, which go into one row. */
-export interface Part {
+export interface Part<Job extends EncodedJob = EncodedJob> {
   /** The row's id. */
   readonly id: string;
-  readonly jobs: PreparedJob[];
+  readonly jobs: Job[];
   /** The caller's idempotency key, with its prefix. */
   readonly key: string | undefined;
   readonly isBatch: boolean;
@@ -48,8 +56,8 @@ const BATCH_MAX_JOBS = 10_000;
 const ID_AND_TIME_BYTES = 150;
 
 /** Divides the jobs of a call into rows. A job with a name or with its own idempotency key stays alone. */
-export class Parts {
-  readonly #all: Part[] = [];
+export class Parts<Job extends EncodedJob> {
+  readonly #all: Part<Job>[] = [];
   readonly #key: string | undefined;
   readonly #isBatch: boolean;
   readonly #addedBytes: number;
@@ -63,7 +71,7 @@ export class Parts {
     this.#addedBytes = ID_AND_TIME_BYTES + JSON.stringify(trace).length;
   }
 
-  divide(jobs: readonly PreparedJob[]): Part[] {
+  divide(jobs: readonly Job[]): Part<Job>[] {
     for (const job of this.#isBatch ? checkedBatch(jobs) : jobs) {
       const bytes = this.#bytesOf(job);
       this.#partFor(job, bytes).jobs.push(job);
@@ -76,7 +84,7 @@ export class Parts {
    * Like `divide`, but each job goes through its hooks. A job's id names its row, so the row is chosen first, and can
    * exceed its size by the headers that one job gains.
    */
-  async divideWithHooks(jobs: readonly PreparedJob[]): Promise<Part[]> {
+  async divideWithHooks(jobs: readonly Job[]): Promise<Part<Job>[]> {
     for (const job of this.#isBatch ? checkedBatch(jobs) : jobs) {
       const part = this.#partFor(job, this.#bytesOf(job));
       const hooked = await job.afterHooks(part.key === undefined ? jobId(part.id, part.jobs.length) : undefined);
@@ -86,7 +94,7 @@ export class Parts {
     return this.#all;
   }
 
-  #partFor(job: PreparedJob, bytes: number): Part {
+  #partFor(job: Job, bytes: number): Part<Job> {
     const last = this.#all.at(-1);
     if (last !== undefined && (this.#isBatch || (bytes <= this.#room && last.jobs.length < REQUEST_MAX_JOBS))) {
       return last;
@@ -98,7 +106,7 @@ export class Parts {
     return part;
   }
 
-  #bytesOf(job: PreparedJob): number {
+  #bytesOf(job: Job): number {
     if ((nameOf(job) ?? job.idempotencyKey) !== undefined) return Infinity;
     const described = JSON.stringify([job.members, job.listed]);
     return this.#addedBytes + Buffer.byteLength(described) + Buffer.byteLength(job.data);
@@ -106,7 +114,7 @@ export class Parts {
 }
 
 /** Refuses what the server would refuse only after the commit, when no caller is left to tell. */
-function checkedBatch(jobs: readonly PreparedJob[]): readonly PreparedJob[] {
+function checkedBatch<Job extends EncodedJob>(jobs: readonly Job[]): readonly Job[] {
   if (jobs.length > BATCH_MAX_JOBS + 1) throw new RangeError(`A batch can have at most ${BATCH_MAX_JOBS} other jobs.`);
   if (jobs.some((job) => nameOf(job) !== undefined))
     throw new TypeError("The jobs of a batch cannot have unique or replace.");
@@ -114,7 +122,7 @@ function checkedBatch(jobs: readonly PreparedJob[]): readonly PreparedJob[] {
   return jobs;
 }
 
-export function nameOf({ members }: PreparedJob): string | undefined {
+export function nameOf({ members }: EncodedJob): string | undefined {
   return members.unique ?? members.replace;
 }
 
@@ -135,7 +143,7 @@ export function jobsRow(queue: RemoteQueue, { id, jobs, key, isBatch }: Part, tr
     };
     return `${JSON.stringify(event).slice(0, -1)},"data":${job.data}}`;
   });
-  const { task, unique, replace, key: jobKey } = (jobs[0] as PreparedJob).members;
+  const { task, unique, replace, key: jobKey } = (jobs[0] as EncodedJob).members;
   const name = unique ?? replace;
   // A send with a key may be a repeat, which replaces nothing. Only the server can tell.
   const single = replace !== undefined && key === undefined ? "replace" : "job";

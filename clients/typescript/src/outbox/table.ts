@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import { KeptlogError } from "../errors.js";
-import { withoutNewTrace } from "../tracing.js";
+import { KeptlogError } from "../base/errors.js";
+import { withoutNewTrace } from "../base/tracing.js";
 import { type NodePool, type Pool, poolBeside, type Queryable, rowsOf } from "./database.js";
-import type { OutboxHealth } from "./outbox.js";
+import type { OutboxHealth } from "./health.js";
 import { type Kind, type NewRow, type Row, timeOf } from "./rows.js";
 
 export const TABLE_SQL = `CREATE TABLE IF NOT EXISTS keptlog_outbox (
@@ -26,6 +26,13 @@ CREATE INDEX IF NOT EXISTS keptlog_outbox_subject ON keptlog_outbox (subject) WH
 export interface Origin {
   readonly tx: string;
   readonly savepoint: string;
+}
+
+/** A row that a call of this process has written. */
+export interface WrittenRow extends Origin {
+  readonly row: NewRow;
+  /** By `performance.now()`. */
+  readonly writtenAt: number;
 }
 
 export type TransactionState = "in progress" | "committed" | "aborted";

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { AsyncLocalStorage } from "node:async_hooks";
-import { KeptlogError } from "../errors.js";
+import { KeptlogError } from "../base/errors.js";
 import type { Pool, Queryable } from "./database.js";
-import type { Relay } from "./relay.js";
 
 /** The members of a pool's client that a transaction needs. */
 interface PoolClient extends Queryable {
@@ -12,13 +11,18 @@ interface PoolClient extends Queryable {
   release(isBroken: boolean): void;
 }
 
+/** A relay, which sends a transaction's rows when it hears of the commit. */
+interface CommitListener {
+  committed(tx: string): void;
+}
+
 /** The transactions that surround the caller, innermost first. Each pool can have one, with its savepoints. */
 const surrounding = new AsyncLocalStorage<readonly Transaction[]>();
 
 /** A transaction of `queue.transaction`, or a savepoint within one. The calls that its function makes join it. */
 export class Transaction {
   /** The ids of the transactions that have rows, with the relay of each. A savepoint shares those of its transaction. */
-  readonly written: Map<string, Relay>;
+  readonly written: Map<string, CommitListener>;
   /** Whether a call has found that this transaction can write. */
   isWritable = false;
   readonly #pool: Pool;
@@ -35,7 +39,7 @@ export class Transaction {
   ) {
     this.#pool = pool;
     this.#outer = outer;
-    this.written = outer?.written ?? new Map<string, Relay>();
+    this.written = outer?.written ?? new Map<string, CommitListener>();
   }
 
   /** The open transaction of this pool around the caller. A timer that outlives its transaction finds none. */

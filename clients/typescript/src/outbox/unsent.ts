@@ -1,24 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
-import { JobNotFound, KeptlogError, RequestFailed, TimeoutError } from "../errors.js";
+import { JobNotFound, KeptlogError, RequestFailed, TimeoutError } from "../base/errors.js";
+import { tryParse } from "../base/json.js";
+import { NO_ID, type WireJob } from "../base/wire.js";
 import { Batcher } from "../http/batcher.js";
 import { isOutage } from "../http/replies.js";
 import { abortable, pause, retryingFor } from "../http/retry.js";
-import { tryParse } from "../json.js";
-import type { JobAddress } from "../lookups.js";
-import type { RemoteQueue } from "../remote-queue.js";
-import { NO_ID, type WireJob } from "../wire.js";
+import type { JobAddress } from "../remote/job-address.js";
+import type { RemoteQueue } from "../remote/remote-queue.js";
 import type { Pool, Queryable } from "./database.js";
 import type { Relay } from "./relay.js";
 import { receiptOf } from "./requests.js";
 import { indexOf, jobId, type Row, rowIdOf, timeOf } from "./rows.js";
-import type { TransactionState } from "./table.js";
+import type { TransactionState, WrittenRow } from "./table.js";
 import { Transaction } from "./transaction.js";
-import type { WrittenRow } from "./writer.js";
 
 /** How a handle finds a job that its own call has written. */
 export interface WrittenJob {
   readonly written: WrittenRow;
   readonly index: number;
+}
+
+export interface OutboxAddress extends JobAddress {
+  /** For a job that went into the outbox, its row. It is set until the handle has seen that the server has the job. */
+  unsent?: WrittenJob | undefined;
 }
 
 /** A row that has not been sent. */
@@ -52,7 +56,7 @@ export class UnsentJobs {
   }
 
   /** Returns each job that is in the table as the server would show it, and undefined for the others. */
-  async statuses(queue: RemoteQueue, addresses: readonly JobAddress[]): Promise<(WireJob | undefined)[]> {
+  async statuses(queue: RemoteQueue, addresses: readonly OutboxAddress[]): Promise<(WireJob | undefined)[]> {
     const rows = await this.#find(queue, addresses);
     const events = new Map<Found, Event[] | undefined>();
     for (const row of new Set(rows)) if (row !== undefined) events.set(row, await this.#eventsOf(row));
@@ -76,7 +80,7 @@ export class UnsentJobs {
   /** Waits until the server has these jobs. The deadline is by `performance.now()`. */
   async awaitSent(
     queue: RemoteQueue,
-    addresses: readonly JobAddress[],
+    addresses: readonly OutboxAddress[],
     deadline: number,
     signal?: AbortSignal,
   ): Promise<void> {
@@ -97,9 +101,9 @@ export class UnsentJobs {
     await until(deadline, signal, async () => !isWaiting(await this.#newest(subject, keyHash)));
   }
 
-  async #find(queue: RemoteQueue, addresses: readonly JobAddress[]): Promise<(Found | undefined)[]> {
+  async #find(queue: RemoteQueue, addresses: readonly OutboxAddress[]): Promise<(Found | undefined)[]> {
     const found = new Map<string, Promise<Found | undefined>>();
-    const rowOf = async ({ id, position, unsent }: JobAddress): Promise<Found | undefined> => {
+    const rowOf = async ({ id, position, unsent }: OutboxAddress): Promise<Found | undefined> => {
       const rowId = unsent?.written.row.id ?? rowIdOf(id ?? "");
       if (position !== undefined || rowId === undefined || this.#relay.drained.has(rowId)) return undefined;
       return await found.getOrInsertComputed(rowId, () => this.#findRow(queue, rowId, unsent?.written));
@@ -166,11 +170,11 @@ function jobIn(row: Found, events: Event[] | undefined, index: number): WireJob 
 /** Completes the addresses of sent jobs that have the user's idempotency key. Any process may have sent their rows. */
 async function learnIds(
   queue: RemoteQueue,
-  addresses: readonly JobAddress[],
+  addresses: readonly OutboxAddress[],
   timeout = queue.readTimeout,
 ): Promise<void> {
   const unknown = addresses.filter(({ id, unsent }) => id === undefined && unsent !== undefined);
-  const learn = async ([{ row, writtenAt }, ofRow]: [WrittenRow, JobAddress[]]): Promise<void> => {
+  const learn = async ([{ row, writtenAt }, ofRow]: [WrittenRow, OutboxAddress[]]): Promise<void> => {
     if (performance.now() - writtenAt > REPEAT_TIME) {
       throw new KeptlogError(
         "This handle can no longer find its job, because the server may have forgotten its idempotencyKey.",

@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import { KeptlogError } from "../errors.js";
-import type { RemoteQueue } from "../remote-queue.js";
+import { KeptlogError } from "../base/errors.js";
+import type { RemoteQueue } from "../remote/remote-queue.js";
 import type { Queryable } from "./database.js";
 import type { Outbox } from "./outbox.js";
 import type { NewRow, Row } from "./rows.js";
-import type { Origin } from "./table.js";
+import type { Origin, WrittenRow } from "./table.js";
 import { Transaction } from "./transaction.js";
-
-/** A row that a call of this process has written. */
-export interface WrittenRow extends Origin {
-  readonly row: NewRow;
-  /** By `performance.now()`. */
-  readonly writtenAt: number;
-}
 
 /** What a call has written in place of its request. */
 export interface Written {
@@ -38,7 +31,7 @@ const lastCalls = new WeakMap<Queryable, Promise<unknown>>();
  * @param given the call's option `transaction`
  */
 export function throughOutbox<Value>(
-  queue: RemoteQueue,
+  queue: RemoteQueue & { readonly outbox: Outbox | undefined },
   given: Queryable | false | undefined,
   call: (write: Write | undefined) => Promise<Value>,
 ): Promise<Value> {

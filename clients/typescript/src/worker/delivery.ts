@@ -1,15 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import { LIMITS_HEADER, readLimits } from "../limits.js";
-import { textOf, type WireBatch, type WireClaim, type WireEvent, type WireWork } from "../wire.js";
-import { delayed, type Release } from "./outcome.js";
-
-/** The part of a task's definition that both threads need. Its times are in milliseconds. */
-export interface TaskRules {
-  readonly timeLimit: number;
-  readonly maxDeliveries: number | undefined;
-  readonly backoff: number | undefined;
-  readonly hasOnDead: boolean;
-}
+import { LIMITS_HEADER, readLimits } from "../base/limits.js";
+import { textOf, type WireBatch, type WireClaim, type WireEvent, type WireWork } from "../base/wire.js";
+import { delayed, type Release } from "../tasks/outcome.js";
+import type { TaskRules } from "../tasks/task-rules.js";
 
 export interface QueueRules {
   /** The least pause before a retry, if the queue has no back-off. A job that always fails would otherwise spin. */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
+import { taskOf, uuidOf } from "../base/wire.js";
 import type { Transport } from "../http/transport.js";
-import { taskOf, uuidOf } from "../wire.js";
+import { failed, goesBack, type Outcome, putOff, type Release, UNSTARTED } from "../tasks/outcome.js";
 import { Cells } from "./cells.js";
 import { Delivery } from "./delivery.js";
 import type { Probed } from "./health.js";
@@ -9,7 +10,6 @@ import { type CrashRisk, crashRiskOf, Isolation } from "./isolation.js";
 import { type Leased, Leases } from "./leases.js";
 import type { FromKeeper, Interruption, Jobs, KeeperSettings, PoolSettings, QueueTasks } from "./messages.js";
 import { OutcomeRing } from "./outcome-ring.js";
-import { failed, goesBack, type Outcome, putOff, type Release, UNSTARTED } from "./outcome.js";
 import { HOLD_TIME } from "./prefetch.js";
 import { type Ended, Source } from "./source.js";
 import type { Work } from "./work-call.js";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { Queue } from "../queue.js";
-import { isSameQueue } from "./context.js";
+import { isSameQueue } from "../remote/job-context.js";
+import type { DeclaredQueue } from "../tasks/declared-queue.js";
 
 /**
  * Refuses two objects for one queue, because each would get the other's jobs and put them off. Separate workers may
@@ -9,7 +9,7 @@ import { isSameQueue } from "./context.js";
  * @param queues those of a new worker
  * @param others those of the process's other workers
  */
-export function refuseDuplicates(queues: readonly Queue[], others: readonly Queue[]): void {
+export function refuseDuplicates(queues: readonly DeclaredQueue[], others: readonly DeclaredQueue[]): void {
   for (const queue of queues) {
     const rivals = [...queues, ...others.filter((other) => !haveSameTasks(other, queue))];
     if (rivals.some((rival) => rival !== queue && isSameQueue(rival.remote, queue.remote))) {
@@ -21,6 +21,6 @@ export function refuseDuplicates(queues: readonly Queue[], others: readonly Queu
   }
 }
 
-function haveSameTasks({ tasks: one }: Queue, { tasks: other }: Queue): boolean {
+function haveSameTasks({ tasks: one }: DeclaredQueue, { tasks: other }: DeclaredQueue): boolean {
   return one.size === other.size && [...one.keys()].every((name) => other.has(name));
 }

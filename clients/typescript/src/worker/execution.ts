@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Batch } from "../batch.js";
-import { InvalidInput, KeptlogError, messageOf, Reject, Retry, Snooze } from "../errors.js";
-import { isObject, roundingIn, toJson } from "../json.js";
-import { LIMITS_HEADER } from "../limits.js";
-import { MEMBERS_HEADER } from "../members.js";
-import { readInput } from "../schema.js";
-import type { RunningJob, TaskDefinition } from "../task.js";
-import { traced } from "../tracing.js";
-import { headersOf, payloadOf, TASK_HEADER, taskOf, textOf, uuidOf, type WireEvent } from "../wire.js";
-import type { Cells } from "./cells.js";
-import { JobContext } from "./context.js";
-import { asRejection, type Delivery } from "./delivery.js";
-import { within } from "./hooks.js";
-import type { Interruption, ToKeeper } from "./messages.js";
+import { InvalidInput, KeptlogError, messageOf, Reject, Retry, Snooze } from "../base/errors.js";
+import { isObject, roundingIn, toJson } from "../base/json.js";
+import { LIMITS_HEADER } from "../base/limits.js";
+import { MEMBERS_HEADER } from "../base/members.js";
+import { readInput } from "../base/schema.js";
+import { traced } from "../base/tracing.js";
+import { headersOf, payloadOf, TASK_HEADER, taskOf, textOf, uuidOf, type WireEvent } from "../base/wire.js";
+import { Batch } from "../jobs/batch.js";
+import { JobContext } from "../remote/job-context.js";
+import type { TaskDefinition } from "../tasks/declared-queue.js";
+import type { RunningJob } from "../tasks/handler.js";
+import { within } from "../tasks/hooks.js";
 import {
   type Done,
   doneWith,
@@ -28,7 +26,10 @@ import {
   traceOf,
   UNSTARTED,
   unwrapped,
-} from "./outcome.js";
+} from "../tasks/outcome.js";
+import type { Cells } from "./cells.js";
+import { asRejection, type Delivery } from "./delivery.js";
+import type { Interruption, ToKeeper } from "./messages.js";
 import type { WorkedQueue } from "./worked-queue.js";
 
 /** How long a job goes back if its task is unknown or its input does not fit. Another worker may have newer code. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { WireClaim } from "../wire.js";
+import type { WireClaim } from "../base/wire.js";
 import type { Delivery } from "./delivery.js";
 
 /**

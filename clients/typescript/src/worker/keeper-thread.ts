@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The program of the keeper's thread. The build bundles it into a text, which keeper.ts runs.
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { messageOf } from "../errors.js";
+import { messageOf } from "../base/errors.js";
 import { adoptAddresses } from "../http/addresses.js";
 import { Log } from "../http/log.js";
 import { Transport } from "../http/transport.js";

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Worker as Thread } from "node:worker_threads";
-import { KeptlogError, messageOf } from "../errors.js";
+import { KeptlogError, messageOf } from "../base/errors.js";
 import { rememberHosts } from "../http/addresses.js";
 import { reveal } from "../http/credentials.js";
 import type { Transport, TransportSettings } from "../http/transport.js";
+import type { Outcome } from "../tasks/outcome.js";
 import { defaultAuthorities } from "./authorities.js";
 import type { FromKeeper, KeeperData, KeeperSettings, ToKeeper } from "./messages.js";
 import { OutcomeRing } from "./outcome-ring.js";
-import type { Outcome } from "./outcome.js";
 
 /** The build sets this to the bundled keeper-thread.ts. A file of its own would get lost in an application's bundle. */
 declare const KEEPER_PROGRAM: string;

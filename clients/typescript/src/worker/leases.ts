@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
 import type { Log } from "../http/log.js";
 import { Backoff } from "../http/retry.js";
 import type { Interruption } from "./messages.js";

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // A worker's main thread and its keeper send each other these messages. dispatcher.ts explains how they share the work.
 // They name a client and a queue by its index in the settings, and a job by a number that the keeper gives it.
-import type { Refusal } from "../errors.js";
+import type { Refusal } from "../base/errors.js";
 import type { Addresses } from "../http/addresses.js";
 import type { TransportSettings } from "../http/transport.js";
-import type { QueueRules, TaskRules } from "./delivery.js";
-import type { Outcome, Release } from "./outcome.js";
+import type { Outcome, Release } from "../tasks/outcome.js";
+import type { TaskRules } from "../tasks/task-rules.js";
+import type { QueueRules } from "./delivery.js";
 
 /** Slots that one queue has for itself, or that several share. Queues that share them have the same object. */
 export interface PoolSettings {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { RequestFailed } from "../errors.js";
+import type { RequestFailed } from "../base/errors.js";
 import { isOutage } from "../http/replies.js";
 import type { Transport } from "../http/transport.js";
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { Outcome } from "./outcome.js";
+import type { Outcome } from "../tasks/outcome.js";
 
 // The memory begins with these counters, which wrap around.
 const WRITTEN = 0;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import { inspect } from "node:util";
-import { messageOf } from "../errors.js";
+import { messageOf } from "../base/errors.js";
+import { isObject } from "../base/json.js";
+import { checkOptions } from "../base/options.js";
 import type { Log } from "../http/log.js";
-import { isObject } from "../json.js";
-import { checkOptions } from "../options.js";
 import type { PoolSettings } from "./messages.js";
 
 const DEFAULT_CONCURRENCY = 8;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-import { parseDuration } from "../duration.js";
-import { RequestFailed } from "../errors.js";
+import { parseDuration } from "../base/duration.js";
+import { RequestFailed } from "../base/errors.js";
 import { isOutage, isRefusal } from "../http/replies.js";
 import { pause } from "../http/retry.js";
-import type { Queue } from "../queue.js";
+import type { DeclaredQueue } from "../tasks/declared-queue.js";
 
 /** The server's reply to a declaration. */
 export interface Declared {
@@ -16,7 +16,7 @@ export interface Declared {
 }
 
 /** Tries once to create a missing queue, and to declare it. The mode "once" leaves the schedules alone. */
-export async function setUp(queue: Queue, mode: "start" | "once", signal: AbortSignal): Promise<Declared> {
+export async function setUp(queue: DeclaredQueue, mode: "start" | "once", signal: AbortSignal): Promise<Declared> {
   queue.remote.forget();
   return declare(queue, mode, signal).catch((error: unknown) => {
     throw isRefusal(error, 400) && error.field === "tasks" ? new RangeError(error.message, { cause: error }) : error;
@@ -25,7 +25,7 @@ export async function setUp(queue: Queue, mode: "start" | "once", signal: AbortS
 
 /** Repeats a declaration until the signal is aborted, because the server drops what no live worker declares. */
 export async function keepDeclaring(
-  queue: Queue,
+  queue: DeclaredQueue,
   first: Declared,
   onReply: (declared: Declared) => void,
   signal: AbortSignal,
@@ -46,7 +46,7 @@ export async function keepDeclaring(
 }
 
 /** Sends all that the code says about a queue. The server compares it with its own, and says what it has done. */
-async function declare(queue: Queue, mode: string, signal: AbortSignal): Promise<Declared> {
+async function declare(queue: DeclaredQueue, mode: string, signal: AbortSignal): Promise<Declared> {
   const { remote } = queue;
   const tasks = [...queue.tasks].map(
     ([name, task]) => [name, { max_deliveries: task.maxDeliveries, on_dead: task.hasOnDead }] as const,

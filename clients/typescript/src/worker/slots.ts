@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import { tryParse } from "../json.js";
-import { taskOf, textOf, type WireWork } from "../wire.js";
+import { tryParse } from "../base/json.js";
+import { taskOf, textOf, type WireWork } from "../base/wire.js";
+import { type Outcome, UNSTARTED } from "../tasks/outcome.js";
 import { Cells } from "./cells.js";
 import { Delivery } from "./delivery.js";
 import { type ClaimedJob, Execution, type ExecutionListener } from "./execution.js";
 import type { Interruption, Jobs, PoolSettings } from "./messages.js";
-import { type Outcome, UNSTARTED } from "./outcome.js";
 import type { WorkedQueue } from "./worked-queue.js";
 
 /** A test's fake timers may replace this function later. */

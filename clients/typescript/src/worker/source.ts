@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
 import type { Log } from "../http/log.js";
 import { Backoff, pause } from "../http/retry.js";
 import type { Transport } from "../http/transport.js";
-import { NO_RULES, type TaskRules } from "./delivery.js";
+import type { TaskRules } from "../tasks/task-rules.js";
+import { NO_RULES } from "./delivery.js";
 import type { QueueSettings } from "./messages.js";
 import { Prefetch } from "./prefetch.js";
 import { type Report, type Wanted, type Work, WorkCall } from "./work-call.js";

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 import { randomUUID } from "node:crypto";
-import { RequestFailed } from "../errors.js";
+import { RequestFailed } from "../base/errors.js";
+import { isObject, tryParse } from "../base/json.js";
+import type { WireWork } from "../base/wire.js";
 import { failureOf, isOutage, isRefusal } from "../http/replies.js";
 import { retrying } from "../http/retry.js";
 import { NotSent, REQUEST_TIMEOUT } from "../http/server.js";
 import type { Transport } from "../http/transport.js";
-import { isObject, tryParse } from "../json.js";
-import type { WireWork } from "../wire.js";
+import { doneWithoutResult, goesBack, type Outcome } from "../tasks/outcome.js";
 import { Outage } from "./outage.js";
-import { doneWithoutResult, goesBack, type Outcome } from "./outcome.js";
 
 /** The server knows a running job by these two. */
 export interface JobRef {

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-import { parseDuration } from "../duration.js";
+import { parseDuration } from "../base/duration.js";
 import type { Log } from "../http/log.js";
-import type { Queue } from "../queue.js";
-import type { RemoteQueue } from "../remote-queue.js";
-import { tasksFor } from "../task-registry.js";
-import type { TaskDefinition } from "../task.js";
-import { NO_RULES, type TaskRules } from "./delivery.js";
+import type { JobQueue } from "../jobs/job-queue.js";
+import type { DeclaredQueue, TaskDefinition } from "../tasks/declared-queue.js";
+import { ambiguity, tasksFor } from "../tasks/task-registry.js";
+import type { TaskRules } from "../tasks/task-rules.js";
+import { NO_RULES } from "./delivery.js";
 import type { PoolSettings } from "./messages.js";
 import type { Declared } from "./set-up.js";
 
 /** One of a worker's queues on the main thread, after it has been set up on the server. It finds the task of each job. */
 export class WorkedQueue {
-  readonly remote: RemoteQueue;
+  readonly remote: JobQueue;
   readonly log: Log;
   rules = NO_RULES;
   #tasks = new Map<string, TaskDefinition[]>();
@@ -21,11 +21,11 @@ export class WorkedQueue {
    * @throws RangeError if the queue allows too few deliveries for the task of another queue
    */
   constructor(
-    readonly queue: Queue,
+    readonly queue: DeclaredQueue,
     readonly groupPath: string,
     declared: Declared,
     readonly pool: PoolSettings,
-    readonly workerQueues: readonly RemoteQueue[],
+    readonly workerQueues: readonly JobQueue[],
   ) {
     this.remote = queue.remote;
     this.log = this.remote.transport.log;
@@ -86,7 +86,7 @@ export class WorkedQueue {
  * Refuses a queue for which a worker has no task, or would have to guess. A queue with tasks of its own is never
  * refused, because most such queues get no other jobs, and two other queues may well have a task of one name.
  */
-export function checkTasks(queue: Queue): void {
+export function checkTasks(queue: DeclaredQueue): void {
   if (queue.tasks.size > 0) return;
   const found = tasksFor(queue);
   if (found.size === 0) {
@@ -95,9 +95,4 @@ export function checkTasks(queue: Queue): void {
   for (const [name, tasks] of found) {
     if (tasks.length > 1) throw new TypeError(`A worker of "${queue.name}" cannot start. ${ambiguity(name, tasks)}`);
   }
-}
-
-export function ambiguity(name: string, tasks: readonly TaskDefinition[]): string {
-  const queues = tasks.map(({ queue }) => `"${queue.name}"`).join(" and ");
-  return `The task ${JSON.stringify(name)} is ambiguous, because the queues ${queues} declare it. Rename one of them.`;
 }

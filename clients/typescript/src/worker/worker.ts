@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import { once } from "node:events";
-import { KeptlogError, RequestFailed } from "../errors.js";
+import { KeptlogError, RequestFailed } from "../base/errors.js";
 import { isOutage } from "../http/replies.js";
 import { retrying } from "../http/retry.js";
 import type { Transport } from "../http/transport.js";
-import type { Queue } from "../queue.js";
-import { taskListeners } from "../task-registry.js";
+import type { DeclaredQueue } from "../tasks/declared-queue.js";
+import { taskListeners } from "../tasks/task-registry.js";
 import { refuseDuplicates } from "./duplicates.js";
 import type { ExecutionListener } from "./execution.js";
 import { Keeper } from "./keeper.js";
@@ -38,7 +38,7 @@ const workers = new Set<Worker>();
  * and shuts both down. dispatcher.ts has the other half, and shows a job's whole path.
  */
 export class Worker {
-  readonly #queues: readonly Queue[];
+  readonly #queues: readonly DeclaredQueue[];
   readonly #settings: WorkerSettings;
   readonly #slots: Slots;
   readonly #worked: WorkedQueue[] = [];
@@ -53,7 +53,7 @@ export class Worker {
   #shutdownTimer: NodeJS.Timeout | undefined;
   #concurrencyTimer: NodeJS.Timeout | undefined;
 
-  constructor(queues: readonly Queue[], settings: WorkerSettings) {
+  constructor(queues: readonly DeclaredQueue[], settings: WorkerSettings) {
     this.#queues = queues;
     this.#settings = settings;
     this.#slots = new Slots({

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-import { JobNotFound, TimeoutError } from "./errors.js";
-import type { JobAddress } from "./lookups.js";
-import { hasEnded } from "./status.js";
-import type { WireJob } from "./wire.js";
+import { JobNotFound, TimeoutError } from "../base/errors.js";
+import { hasEnded } from "../base/status.js";
+import type { WireJob } from "../base/wire.js";
+import type { JobAddress } from "./job-address.js";
+
+export interface InlineAddress extends JobAddress {
+  /** The job itself, if the address is from its send. */
+  inline?: WireJob;
+}
 
 /** A handle from a send has its own job, so this limits only how far back `queue.job(id)` reaches. */
 const REMEMBERED_MAX = 10_000;
@@ -22,7 +27,7 @@ export class InlineJobs {
     return job;
   }
 
-  find(addresses: readonly JobAddress[]): WireJob[] {
+  find(addresses: readonly InlineAddress[]): WireJob[] {
     return addresses.map(({ id = "", inline }) => {
       const job = inline ?? this.#jobs.get(id.toLowerCase());
       if (job === undefined) throw new JobNotFound(`The inline mode knows no job ${JSON.stringify(id)}.`);

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls that make or cancel jobs, as they go through the outbox. Each returns undefined if it has written nothing.
-import { SendUnconfirmed, TimeoutError } from "../errors.js";
-import { Job } from "../job.js";
-import type { JobAddress } from "../lookups.js";
-import type { PreparedJob } from "../prepared-job.js";
-import type { RemoteQueue } from "../remote-queue.js";
-import type { Post, SentJob } from "../send.js";
-import { cancelJobRow, cancelNameRow, jobId, jobsRow, nameOf, type Part, rowIdOf, subjectOf } from "./rows.js";
-import type { Write, Written, WrittenRow } from "./writer.js";
+import { SendUnconfirmed, TimeoutError } from "../base/errors.js";
+import { cancelJobRow, cancelNameRow, jobId, jobsRow, nameOf, type Part, rowIdOf, subjectOf } from "../outbox/rows.js";
+import type { WrittenRow } from "../outbox/table.js";
+import type { OutboxAddress } from "../outbox/unsent.js";
+import type { Write, Written } from "../outbox/writer.js";
+import type { EncodedJob, Post } from "../remote/encoded-job.js";
+import type { JobAddress } from "../remote/job-address.js";
+import type { JobQueue } from "./job-queue.js";
 
-/** Writes a row for each part of these jobs, and returns their handles in order. */
+/** Writes a row for each part of these jobs, and returns their addresses in order. */
 export async function writeJobs(
-  queue: RemoteQueue,
+  queue: JobQueue,
   write: Write,
-  all: readonly PreparedJob[],
+  all: readonly EncodedJob[],
   divide: () => Part[],
   trace: Post["traceHeaders"],
-): Promise<SentJob[] | undefined> {
+): Promise<JobAddress[] | undefined> {
   const subjects = all.flatMap((job) => {
     const name = nameOf(job);
     return name === undefined ? [] : subjectOf(queue, job.members.task, name);
@@ -27,14 +27,18 @@ export async function writeJobs(
   const addresses = parts.flatMap(({ jobs, key }, at) => {
     const written = result.rows[at] as WrittenRow;
     const idOf = (index: number): string | undefined => (key === undefined ? jobId(written.row.id, index) : undefined);
-    return jobs.map((_, index): JobAddress => ({ id: idOf(index), position: undefined, unsent: { written, index } }));
+    return jobs.map((_, index): OutboxAddress => ({
+      id: idOf(index),
+      position: undefined,
+      unsent: { written, index },
+    }));
   });
   if (result.behind !== undefined) await awaitIds(queue, addresses);
-  return addresses.map((address) => new Job(queue, address) as SentJob);
+  return addresses;
 }
 
 /** A send outside a transaction always returns its ids, also if it had to line up behind unsent rows. */
-async function awaitIds(queue: RemoteQueue, addresses: readonly JobAddress[]): Promise<void> {
+async function awaitIds(queue: JobQueue, addresses: readonly JobAddress[]): Promise<void> {
   const unknown = addresses.filter(({ id }) => id === undefined);
   try {
     await queue.outbox?.unsent.awaitSent(queue, unknown, performance.now() + queue.client.retryTimeout);
@@ -45,7 +49,7 @@ async function awaitIds(queue: RemoteQueue, addresses: readonly JobAddress[]): P
 }
 
 export function writeCancelJob(
-  queue: RemoteQueue,
+  queue: JobQueue,
   write: Write,
   { id, position }: JobAddress & { id: string },
 ): Promise<Written | undefined> {
@@ -54,7 +58,7 @@ export function writeCancelJob(
 }
 
 export function writeCancelName(
-  queue: RemoteQueue,
+  queue: JobQueue,
   write: Write,
   task: string,
   name: string,

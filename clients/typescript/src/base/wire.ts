@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The parts of the server's JSON that the library reads. openapi.yaml in Keptlog's repository describes them in full.
 import { tryParse } from "./json.js";
-import type { JobState, SkipReason } from "./status.js";
+import type { JobState, SkipReason } from "./states.js";
 
 export const TASK_HEADER = "keptlog-task";
 /** Stands for the id of a job whose message retention has deleted. Nothing finds a job by it. */

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import { type Duration, millis } from "./duration.js";
-import type { SentJob } from "./send.js";
-import type { JobState, SkipReason } from "./status.js";
+import type { JobState, SkipReason } from "./states.js";
 
 /** The base of the errors that the library throws. A wrong argument is a `TypeError` or a `RangeError` instead. */
 export class KeptlogError extends Error {
   override name = "KeptlogError";
-  /** After `sendMany` without a last job, this has each job that is confirmed, and undefined for the others. */
-  declare stored?: readonly (SentJob | undefined)[];
 
   /** @internal `InvalidInput` counts as one of these, although it extends `TypeError`. */
   static override [Symbol.hasInstance](value: unknown): boolean {

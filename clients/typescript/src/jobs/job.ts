@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis, TIMER_MAX } from "./duration.js";
-import { KeptlogError, TimeoutError } from "./errors.js";
-import { FIRST_TRY_TIME, unanswered } from "./http/retry.js";
-import { type JobAddress, type LookupKind, type Question, UUID } from "./lookups.js";
-import { checkOptions } from "./options.js";
-import { writeCancelJob } from "./outbox/calls.js";
-import type { Queryable } from "./outbox/database.js";
-import { throughOutbox, type Write } from "./outbox/writer.js";
-import type { TransactionOptions } from "./prepared-job.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import { hasEnded, type JobStatus, resultOf, statusOf } from "./status.js";
-import type { WireJob } from "./wire.js";
-import { JobContext } from "./worker/context.js";
+import { type Duration, millis, TIMER_MAX } from "../base/duration.js";
+import { KeptlogError, TimeoutError } from "../base/errors.js";
+import { checkOptions } from "../base/options.js";
+import { hasEnded, type JobStatus, resultOf, statusOf } from "../base/status.js";
+import type { WireJob } from "../base/wire.js";
+import { FIRST_TRY_TIME, unanswered } from "../http/retry.js";
+import type { Queryable, TransactionOptions } from "../outbox/database.js";
+import { throughOutbox, type Write } from "../outbox/writer.js";
+import type { JobAddress } from "../remote/job-address.js";
+import { JobContext } from "../remote/job-context.js";
+import type { JobQueue } from "./job-queue.js";
+import { type LookupKind, type Question, UUID } from "./lookups.js";
+import { writeCancelJob } from "./outbox-calls.js";
 
 export interface ResultOptions {
   /** How long to wait. Without it, `result` waits until the job has ended. */
@@ -35,11 +35,11 @@ export class Job<Result = unknown> {
    * joined a transaction, reading it throws until `status` or `result` has found the job on the server.
    */
   declare readonly id: string;
-  readonly #queue: RemoteQueue;
+  readonly #queue: JobQueue;
   readonly #address: JobAddress;
 
   /** @internal */
-  constructor(queue: RemoteQueue, address: JobAddress) {
+  constructor(queue: JobQueue, address: JobAddress) {
     if (address.id === undefined) Object.defineProperty(this, "id", { get: () => knownId(address.id) });
     else this.id = address.id;
     this.#queue = queue;
@@ -104,6 +104,15 @@ export class Job<Result = unknown> {
   }
 }
 
+/**
+ * A job as `send` returns it, which also knows where it is stored. A job that went into the outbox knows that only
+ * when `status` or `result` has found it on the server.
+ */
+export interface SentJob<Result = unknown> extends Job<Result> {
+  readonly partition: number;
+  readonly offset: number;
+}
+
 /** @internal */
 export function knownId(id: string | undefined): string {
   if (id !== undefined) return id;
@@ -115,7 +124,7 @@ export function knownId(id: string | undefined): string {
 
 /** @internal Returns the job's status, or undefined if the cancellation has joined a transaction. */
 export async function cancel<Result>(
-  queue: RemoteQueue,
+  queue: JobQueue,
   address: JobAddress,
   write: Write | undefined,
 ): Promise<JobStatus<Result> | undefined> {
@@ -131,7 +140,7 @@ export async function cancel<Result>(
 }
 
 /** @internal Returns the jobs as they are now, in the outbox or else on the server. */
-export async function statuses(queue: RemoteQueue, addresses: readonly JobAddress[]): Promise<WireJob[]> {
+export async function statuses(queue: JobQueue, addresses: readonly JobAddress[]): Promise<WireJob[]> {
   if (queue.outbox === undefined || queue.inline !== undefined) return await lookUp(queue, "status", addresses);
   const unsent = await queue.outbox.unsent.statuses(queue, addresses);
   const sent = (
@@ -146,7 +155,7 @@ export async function statuses(queue: RemoteQueue, addresses: readonly JobAddres
 
 /** @internal Asks about jobs without waiting for them, and keeps trying for `timeout` milliseconds. */
 export async function lookUp(
-  queue: RemoteQueue,
+  queue: JobQueue,
   kind: LookupKind,
   addresses: readonly JobAddress[],
   timeout = kind === "cancel" ? queue.client.retryTimeout : queue.readTimeout,
@@ -159,7 +168,7 @@ export async function lookUp(
 
 /** @internal Returns the jobs when all of them have ended. It throws as `Job.result` does, but not for a job's failure. */
 export async function awaitEnds(
-  queue: RemoteQueue,
+  queue: JobQueue,
   addresses: readonly JobAddress[],
   options: ResultOptions,
   began = performance.now(),

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis } from "./duration.js";
-import { isRefusal } from "./http/replies.js";
-import { tryParse, withDigits } from "./json.js";
-import { LIMIT_OPTIONS, type LimitOptions } from "./limits.js";
-import { MEMBERS_HEADER } from "./members.js";
-import { checkName, checkOptions } from "./options.js";
+import { type Duration, millis } from "../base/duration.js";
+import { tryParse, withDigits } from "../base/json.js";
+import { LIMIT_OPTIONS, type LimitOptions } from "../base/limits.js";
+import { MEMBERS_HEADER } from "../base/members.js";
+import { checkName, checkOptions } from "../base/options.js";
+import { checkInput, type Schema } from "../base/schema.js";
+import { headersOf, type WireSchedule } from "../base/wire.js";
+import { isRefusal } from "../http/replies.js";
+import type { RemoteQueue } from "../remote/remote-queue.js";
+import type { Schedule, ScheduleSettings } from "./declared-queue.js";
 import { encodeInput, membersOf, type SendOptions } from "./prepared-job.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import { checkInput, type Schema } from "./schema.js";
-import { headersOf, type WireSchedule } from "./wire.js";
 
 type Times =
   | {
@@ -56,25 +57,6 @@ export interface ScheduleStatus {
   problem: string | undefined;
 }
 
-export interface Schedule {
-  readonly name: string;
-  /** Checks the input with the task's schema at the first call, and throws `InvalidInput` if it does not fit. */
-  settings(): Promise<Settings>;
-}
-
-/** A schedule's members as they are on the wire. */
-interface Settings {
-  readonly task: string;
-  readonly payload: string;
-  readonly cron: string | undefined;
-  readonly zone: string | undefined;
-  readonly every: string | undefined;
-  readonly key: string | undefined;
-  readonly headers: Readonly<Record<string, string>> | undefined;
-  readonly expires: string | undefined;
-  readonly unique: true | undefined;
-}
-
 const OPTIONS = ["cron", "zone", "every", "input", "key", "headers", "expires", "unique", "queue", ...LIMIT_OPTIONS];
 
 /** @internal */
@@ -98,8 +80,8 @@ export function scheduleOf(name: string, task: string, schema: Schema | undefine
   };
   const { key, headers, expires } = membersOf(task, own);
   const payload = encodeInput(input, task);
-  let checked: Settings | undefined;
-  async function settings(): Promise<Settings> {
+  let checked: ScheduleSettings | undefined;
+  async function settings(): Promise<ScheduleSettings> {
     if (checked !== undefined) return checked;
     const listed = schema && (await checkInput(schema, payload, task));
     const all = listed === undefined ? headers : { ...headers, [MEMBERS_HEADER]: listed };

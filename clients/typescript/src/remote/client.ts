@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
-import { type Duration, millis } from "./duration.js";
-import { KeptlogError } from "./errors.js";
-import type { Login } from "./http/credentials.js";
-import { Log, type Logger } from "./http/log.js";
-import { Transport } from "./http/transport.js";
-import { checkOptions } from "./options.js";
+import { type Duration, millis } from "../base/duration.js";
+import { KeptlogError } from "../base/errors.js";
+import { checkOptions } from "../base/options.js";
+import type { Login } from "../http/credentials.js";
+import { Log, type Logger } from "../http/log.js";
+import type { Secret } from "../http/secret.js";
+import { Transport } from "../http/transport.js";
 
 /** The build sets this to the package's version. */
 declare const VERSION: string;
-
-/** A token or a password, or a function that returns the present one. The library calls the function often. */
-export type Secret = string | (() => string | Promise<string>);
 
 /** Each option that is left out comes from the variable that its description names. */
 export interface ClientOptions {

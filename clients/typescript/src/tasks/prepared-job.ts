@@ -1,20 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis, type Time, timeText } from "./duration.js";
-import { InvalidInput, messageOf } from "./errors.js";
-import { toJson } from "./json.js";
-import { LIMIT_OPTIONS, type LimitOptions, LIMITS_HEADER, limitsHeader } from "./limits.js";
-import { checkName, checkOptions } from "./options.js";
-import type { Queryable } from "./outbox/database.js";
-import type { Queue } from "./queue.js";
-import type { Schema } from "./schema.js";
-
-export interface TransactionOptions {
-  /**
-   * A transaction of the outbox's database, which its caller commits. `false` makes the call at once, whatever becomes
-   * of the surrounding transaction. By default, a call joins that of `queue.transaction`.
-   */
-  transaction?: Queryable | false | undefined;
-}
+import { type Duration, millis, type Time, timeText } from "../base/duration.js";
+import { InvalidInput, messageOf } from "../base/errors.js";
+import { toJson } from "../base/json.js";
+import { LIMIT_OPTIONS, type LimitOptions, LIMITS_HEADER, limitsHeader } from "../base/limits.js";
+import { checkName, checkOptions } from "../base/options.js";
+import type { Schema } from "../base/schema.js";
+import type { TransactionOptions } from "../outbox/database.js";
+import type { JobMembers } from "../remote/encoded-job.js";
+import type { DeclaredQueue } from "./declared-queue.js";
+import type { OutgoingJob, SendHook } from "./handler.js";
 
 export interface SendOptions extends TransactionOptions, LimitOptions {
   /**
@@ -38,37 +32,9 @@ export interface SendOptions extends TransactionOptions, LimitOptions {
   /** Hooks and the handler find these texts in `job.headers`. */
   headers?: Readonly<Record<string, string>> | undefined;
   /** Another queue of the task's stream. Its workers must import the task. */
-  queue?: Queue | undefined;
+  queue?: DeclaredQueue | undefined;
   /** Within the queue's `idempotency_window`, another send of this task with this key returns the first job. */
   idempotencyKey?: string | undefined;
-}
-
-/** A job as a hook of `beforeSend` sees it. */
-export interface OutgoingJob {
-  /** The UUID that the job will have. It is undefined with an `idempotencyKey`, because the send may be a repeat. */
-  readonly id: string | undefined;
-  readonly task: string;
-  /** A copy of the input, as it travels in JSON. */
-  readonly input: unknown;
-  /** The headers of the send and of earlier hooks. The job gets what the hook leaves here. */
-  headers: Record<string, string>;
-}
-
-/** Runs for each job before it is stored. If it throws or its promise is rejected, the send fails and stores nothing. */
-export type SendHook = (job: OutgoingJob) => unknown;
-
-/** A job's task and options, under the names that the server has for them. */
-export interface JobMembers {
-  /** The server draws the id, unless a hook had to know it. */
-  readonly id?: string | undefined;
-  readonly task: string;
-  readonly key: string | undefined;
-  readonly deliver_after: string | undefined;
-  readonly deliver_at: string | undefined;
-  readonly expires: string | undefined;
-  readonly unique: string | undefined;
-  readonly replace: string | undefined;
-  readonly headers: Readonly<Record<string, string>> | undefined;
 }
 
 const NAMES = ["key", "unique", "replace", "idempotencyKey"] as const;
@@ -90,7 +56,7 @@ export class PreparedJob<Result = unknown> {
   /** Only the compiler sees this member. */
   declare readonly "~result": Result;
   /** @internal */
-  readonly queue: Queue;
+  readonly queue: DeclaredQueue;
   /** @internal */
   readonly schema: Schema | undefined;
   /** @internal The hooks of the task's own queue. */
@@ -105,17 +71,25 @@ export class PreparedJob<Result = unknown> {
   listed: string | undefined;
 
   /** @internal */
-  constructor(home: Queue, task: string, data: string, options: SendOptions) {
-    this.members = membersOf(task, options);
-    this.queue = targetOf(home, task, options);
-    this.schema = home.tasks.get(task)?.schema;
-    this.hooks = home.sendHooks;
-    this.idempotencyKey = options.idempotencyKey;
-    this.data = data;
+  static of(home: DeclaredQueue, task: string, data: string, options: SendOptions): PreparedJob {
+    const [members, queue] = [membersOf(task, options), targetOf(home, task, options)];
+    const { idempotencyKey } = options;
+    const schema = home.tasks.get(task)?.schema;
+    return new PreparedJob({ queue, schema, hooks: home.sendHooks, data, idempotencyKey, listed: undefined }, members);
+  }
+
+  private constructor(job: Omit<PreparedJob, "~result" | "members" | "afterHooks">, members: JobMembers) {
+    this.queue = job.queue;
+    this.schema = job.schema;
+    this.hooks = job.hooks;
+    this.members = members;
+    this.data = job.data;
+    this.idempotencyKey = job.idempotencyKey;
+    this.listed = job.listed;
   }
 
   /** @internal Runs the hooks, and returns a copy with this id and their headers. This job can then be sent again. */
-  async afterHooks(id: string | undefined): Promise<PreparedJob> {
+  async afterHooks(id: string | undefined): Promise<this> {
     const { data, members } = this;
     const { [LIMITS_HEADER]: limits, ...headers } = members.headers ?? {};
     let input: unknown;
@@ -123,18 +97,21 @@ export class PreparedJob<Result = unknown> {
       id,
       task: members.task,
       get input() {
-        return (input ??= JSON.parse(data));
+        return (input ??= JSON.parse(data) as unknown);
       },
       headers,
     };
     for (const hook of this.hooks) await hook(job);
-    const changed = { members: { id, ...members, headers: withLimits(checkedHeaders(job.headers), limits) } };
-    return Object.assign(Object.create(PreparedJob.prototype) as PreparedJob, this, changed);
+    return new PreparedJob(this, { id, ...members, headers: withLimits(checkedHeaders(job.headers), limits) }) as this;
   }
 }
 
 /** @internal Returns the queue that these options name, or else the task's own. It refuses one that cannot run the task. */
-export function targetOf(home: Queue, task: string, { queue = home }: Pick<SendOptions, "queue">): Queue {
+export function targetOf(
+  home: DeclaredQueue,
+  task: string,
+  { queue = home }: Pick<SendOptions, "queue">,
+): DeclaredQueue {
   if (queue === home) return home;
   if (typeof queue !== "object" || !("remote" in queue))
     throw new TypeError("queue must be a Queue, and not its name.");

@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-import { JobNotFound, RequestFailed } from "./errors.js";
-import { Batcher } from "./http/batcher.js";
-import { isOutage, isRefusal, isTransient } from "./http/replies.js";
-import { Backoff } from "./http/retry.js";
-import { REQUEST_TIMEOUT } from "./http/server.js";
-import type { WrittenJob } from "./outbox/unsent.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import type { WireAnswer, WireJob } from "./wire.js";
-
-/** Names a job by its id, its position or both. The first answer adds the position, which is cheaper to look up. */
-export interface JobAddress {
-  id: string | undefined;
-  position: { readonly partition: number; readonly offset: number } | undefined;
-  /** For a job that went into the outbox, its row. It is set until the handle has seen that the server has the job. */
-  unsent?: WrittenJob | undefined;
-  /** In the inline mode, the job itself. */
-  inline?: WireJob;
-}
+import { JobNotFound, RequestFailed } from "../base/errors.js";
+import type { WireAnswer, WireJob } from "../base/wire.js";
+import { Batcher } from "../http/batcher.js";
+import { isOutage, isRefusal, isTransient } from "../http/replies.js";
+import { Backoff } from "../http/retry.js";
+import { REQUEST_TIMEOUT } from "../http/server.js";
+import type { JobAddress } from "../remote/job-address.js";
+import type { RemoteQueue } from "../remote/remote-queue.js";
 
 /** One caller's question about some jobs. */
 export interface Question {

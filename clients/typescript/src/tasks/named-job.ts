@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-import { TIMER_MAX } from "./duration.js";
-import { JobNotFound, TimeoutError } from "./errors.js";
-import { isOutage, isRefusal } from "./http/replies.js";
-import { retrying, retryingFor, type RetryPolicy } from "./http/retry.js";
-import { awaitEnds, cancel, GRACE, knownId, type ResultOptions, timeoutOf } from "./job.js";
-import type { JobAddress } from "./lookups.js";
-import { checkName, checkOptions } from "./options.js";
-import type { Queryable } from "./outbox/database.js";
-import { keyHashOf, subjectOf } from "./outbox/rows.js";
-import type { UnsentJobs } from "./outbox/unsent.js";
-import { throughOutbox } from "./outbox/writer.js";
-import { type SendOptions, targetOf, type TransactionOptions } from "./prepared-job.js";
-import type { Queue } from "./queue.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import { hasEnded, type JobStatus, resultOf, statusOf } from "./status.js";
-import { NO_ID, type WireJob } from "./wire.js";
+import { TIMER_MAX } from "../base/duration.js";
+import { JobNotFound, TimeoutError } from "../base/errors.js";
+import { checkName, checkOptions } from "../base/options.js";
+import { hasEnded, type JobStatus, resultOf, statusOf } from "../base/status.js";
+import { NO_ID, type WireJob } from "../base/wire.js";
+import { isOutage, isRefusal } from "../http/replies.js";
+import { retrying, retryingFor, type RetryPolicy } from "../http/retry.js";
+import type { JobQueue } from "../jobs/job-queue.js";
+import { awaitEnds, cancel, GRACE, knownId, type ResultOptions, timeoutOf } from "../jobs/job.js";
+import type { Queryable, TransactionOptions } from "../outbox/database.js";
+import { keyHashOf, subjectOf } from "../outbox/rows.js";
+import type { UnsentJobs } from "../outbox/unsent.js";
+import { throughOutbox } from "../outbox/writer.js";
+import type { JobAddress } from "../remote/job-address.js";
+import type { DeclaredQueue } from "./declared-queue.js";
+import { type SendOptions, targetOf } from "./prepared-job.js";
 
 /** A name belongs to its task and key, so give the `key` and the `queue` that its jobs were sent with. */
 export type NamedOptions = Pick<SendOptions, "key" | "queue">;
@@ -24,14 +24,14 @@ export type NamedOptions = Pick<SendOptions, "key" | "queue">;
  * else its waiting one, else its last one. It throws `JobNotFound` if the server knows none.
  */
 export class NamedJob<Result = unknown> {
-  readonly #queue: RemoteQueue;
+  readonly #queue: JobQueue;
   readonly #query: string;
   readonly #description: string;
   /** The subject and the hash of the key, by which the outbox knows the name. */
   readonly #inOutbox: () => [subject: string, keyHash: string | null];
 
   /** @internal */
-  constructor(home: Queue, task: string, name: string, options: NamedOptions) {
+  constructor(home: DeclaredQueue, task: string, name: string, options: NamedOptions) {
     checkName(task, "A task's name");
     checkName(name, "A job's name");
     checkOptions(options, ["key", "queue"], "named");

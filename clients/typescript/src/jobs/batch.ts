@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-import { KeptlogError, Reject } from "./errors.js";
+import { KeptlogError, Reject } from "../base/errors.js";
+import { failureOf, hasEnded, type JobStatus, resultOf, statusOf } from "../base/status.js";
+import type { JobAddress } from "../remote/job-address.js";
+import type { JobQueue } from "./job-queue.js";
 import { lookUp } from "./job.js";
-import type { JobAddress } from "./lookups.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import { failureOf, hasEnded, type JobStatus, resultOf, statusOf } from "./status.js";
 
 /** The other jobs of a batch, as its last job sees them in `job.batch`. All of them have ended. */
 export class Batch {
   readonly total: number;
   /** How many jobs are dead letters, or have ended without being done. */
   readonly failed: number;
-  readonly #queue: RemoteQueue;
+  readonly #queue: JobQueue;
   readonly #addressOf: (index: number) => JobAddress;
 
   /** @internal */
-  constructor(queue: RemoteQueue, batch: Pick<Batch, "total" | "failed">, addressOf: (index: number) => JobAddress) {
+  constructor(queue: JobQueue, batch: Pick<Batch, "total" | "failed">, addressOf: (index: number) => JobAddress) {
     this.total = batch.total;
     this.failed = batch.failed;
     this.#queue = queue;

@@ -1,61 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 import { inspect, types } from "node:util";
-import { cancelWaiting } from "./admin.js";
-import type { Batch } from "./batch.js";
-import { type Duration, millis, TIMER_MAX } from "./duration.js";
-import { RequestFailed } from "./errors.js";
-import type { Job } from "./job.js";
-import type { Path } from "./members.js";
+import { type Duration, millis, TIMER_MAX } from "../base/duration.js";
+import { RequestFailed } from "../base/errors.js";
+import type { Path } from "../base/members.js";
+import { checkName, checkOptions } from "../base/options.js";
+import type { Schema } from "../base/schema.js";
+import { cancelWaiting } from "../jobs/admin.js";
+import type { Job, SentJob } from "../jobs/job.js";
+import type { Queryable } from "../outbox/database.js";
+import type { DeclaredQueue, Schedule, TaskDefinition } from "./declared-queue.js";
+import type { Handler } from "./handler.js";
 import type { NamedJob, NamedOptions } from "./named-job.js";
-import { checkName, checkOptions } from "./options.js";
-import type { Queryable } from "./outbox/database.js";
 import { type PreparedJob, type SendOptions, targetOf } from "./prepared-job.js";
-import type { Queue } from "./queue.js";
-import { deleteSchedule, type Schedule, type ScheduleOptions, scheduleOf, setSchedule } from "./schedule.js";
-import type { Schema } from "./schema.js";
-import type { SentJob } from "./send.js";
-import type { TaskRules } from "./worker/delivery.js";
-
-/** The job that a handler is running. */
-export interface RunningJob {
-  /** The UUID that `send` has returned. It stays the same when the job is tried again. */
-  readonly id: string;
-  readonly task: string;
-  readonly key: string | undefined;
-  /** The input as it was sent, which a hook can log. The handler gets the output of the task's schema instead. */
-  readonly input: unknown;
-  /** The headers that the job was sent with, without those that begin with `keptlog-`. */
-  readonly headers: Readonly<Record<string, string>>;
-  /** The other jobs of the batch, if this job was sent as `last`. */
-  readonly batch: Batch | undefined;
-  /** The number of this try, from 1. */
-  readonly deliveryCount: number;
-  /** Whether the job becomes a dead letter if this try fails. */
-  readonly lastDelivery: boolean;
-  /** In `onDead`, why the job has failed for good. It is undefined in a handler. */
-  readonly reason: string | undefined;
-  /** The time for which a schedule has made the job. */
-  readonly scheduledFor: Date | undefined;
-  /**
-   * Is aborted when the job is cancelled, its time is up, its lease is lost, or a shutdown cannot wait any longer.
-   * From then on, whatever the handler returns or throws is ignored. But a handler that has never read this member
-   * cannot notice, so its job is done if it returns.
-   */
-  readonly signal: AbortSignal;
-  /**
-   * Becomes true when the worker begins to shut down, as at SIGTERM. A long handler can then save its place and throw
-   * `new Snooze(0)`, so that another worker carries on.
-   */
-  readonly stopping: boolean;
-  /** Reports up to 1 KiB of JSON, which `status` shows within 2 s. It makes no request, so call it as you like. */
-  readonly progress: (value: unknown) => void;
-}
-
-/** Runs one job. What it returns is the job's result, and if it throws, the job is tried again. */
-export type Handler<Input, Result> = (input: Input, job: RunningJob) => Result;
-
-/** Surrounds each try of a job. `run` calls the next hook or the handler, and returns or throws what that does. */
-export type AroundHook = (job: RunningJob, run: () => Promise<unknown>) => unknown;
+import { deleteSchedule, scheduleOf, type ScheduleOptions, setSchedule } from "./schedule.js";
 
 export interface TaskOptions<Input = unknown> {
   /** How long one try may take. Then `job.signal` is aborted, which fails the try if the handler has it. Default: an hour. */
@@ -80,23 +37,10 @@ export interface TaskOptions<Input = unknown> {
   ignores?: readonly string[] | undefined;
 }
 
-/** A worker needs this definition to run the jobs of a task. */
-export interface TaskDefinition extends TaskRules {
-  readonly name: string;
-  /** The queue that has declared the task. Its hooks surround the task's jobs in any queue. */
-  readonly queue: Queue;
-  readonly handler: Handler<never, unknown>;
-  readonly schema: Schema | undefined;
-  readonly retryOn: TaskOptions["retryOn"];
-  readonly onDead: TaskOptions<never>["onDead"];
-  readonly afterFailures: boolean;
-  readonly ignores: readonly Path[];
-}
-
 const OPTIONS = ["schema", "timeLimit", "maxDeliveries", "backoff", "retryOn", "onDead", "afterFailures", "ignores"];
 
 export function defineTask(
-  queue: Queue,
+  queue: DeclaredQueue,
   name: string,
   options: TaskOptions<never> & { schema?: Schema },
   handler: Handler<never, unknown> | undefined,
@@ -147,15 +91,23 @@ export type SendArguments<Input> = object extends Input
   ? [input?: Input, options?: SendOptions]
   : [input: Input, options?: SendOptions];
 
+/** The calls of a `Queue` that its tasks use. */
+interface TaskHost extends DeclaredQueue {
+  send(task: string, input: object, options?: SendOptions): Promise<SentJob>;
+  prepare(task: string, input: object, options?: SendOptions): PreparedJob;
+  named(task: string, name: string, options?: NamedOptions): NamedJob;
+  job(id: string): Job;
+}
+
 /** A named function whose calls run as jobs. `queue.task` declares one. */
 export class Task<Input = object, Result = unknown, Name extends string = string> {
   /** Only the compiler sees this member. It lets `queue.send<typeof task>` find the task's types. */
   declare readonly "~types": { readonly input: Input; readonly result: Result };
   readonly name: Name;
-  readonly #queue: Queue;
+  readonly #queue: TaskHost;
 
   /** @internal */
-  constructor(queue: Queue, name: Name) {
+  constructor(queue: TaskHost, name: Name) {
     this.name = name;
     this.#queue = queue;
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The tasks that this process has declared. A job may be sent to any queue of its task's stream.
-import type { Queue } from "./queue.js";
-import type { TaskDefinition } from "./task.js";
+import type { DeclaredQueue, TaskDefinition } from "./declared-queue.js";
 
 /** By stream, queue and name, so a module that is loaded again replaces its tasks. */
 const tasks = new Map<string, TaskDefinition>();
@@ -20,7 +19,7 @@ export function register(task: TaskDefinition): void {
  * The tasks that a worker of this queue can run, by their names. The queue's own task hides those of the stream's other
  * queues. A name that has several tasks is ambiguous.
  */
-export function tasksFor(host: Queue): Map<string, TaskDefinition[]> {
+export function tasksFor(host: DeclaredQueue): Map<string, TaskDefinition[]> {
   const found = new Map<string, TaskDefinition[]>();
   const { stream } = host;
   for (const task of tasks.values()) {
@@ -30,4 +29,9 @@ export function tasksFor(host: Queue): Map<string, TaskDefinition[]> {
   }
   for (const task of host.tasks.values()) found.set(task.name, [task]);
   return found;
+}
+
+export function ambiguity(name: string, tasks: readonly TaskDefinition[]): string {
+  const queues = tasks.map(({ queue }) => `"${queue.name}"`).join(" and ");
+  return `The task ${JSON.stringify(name)} is ambiguous, because the queues ${queues} declare it. Rename one of them.`;
 }

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
-import type { RemoteQueue } from "../remote-queue.js";
-import type { RunningJob } from "../task.js";
+
+/** What tells one queue from another. */
+export interface QueueIdentity {
+  readonly name: string;
+  readonly stream: string;
+  readonly urls: readonly string[];
+}
 
 /** The context in which the library was loaded. Neither a handler nor the caller of `work` can change it. */
 const clean = new AsyncResource("Keptlog");
@@ -11,17 +16,17 @@ const current = new AsyncLocalStorage<JobContext>();
 export class JobContext {
   // Each try needs a resource of its own, because `enterWith` changes the resource in which it is called.
   readonly #resource = clean.runInAsyncScope(() => new AsyncResource("KeptlogJob"));
-  #queues: readonly RemoteQueue[];
-  #job: RunningJob | undefined;
+  #queues: readonly QueueIdentity[];
+  #job: object | undefined;
 
   /** @param queues all queues of the job's worker */
-  constructor(queues: readonly RemoteQueue[], job: RunningJob) {
+  constructor(queues: readonly QueueIdentity[], job: object) {
     this.#queues = queues;
     this.#job = job;
   }
 
-  /** The job whose handler or hook is the caller, until its try has ended. */
-  static get job(): RunningJob | undefined {
+  /** The `RunningJob` whose handler or hook is the caller, until its try has ended. */
+  static get job(): object | undefined {
     const context = current.getStore();
     return context && context.#job;
   }
@@ -33,7 +38,7 @@ export class JobContext {
   }
 
   /** Whether the caller is a running handler whose worker takes jobs from this queue. */
-  static worksOn(queue: RemoteQueue): boolean {
+  static worksOn(queue: QueueIdentity): boolean {
     const context = current.getStore();
     return context !== undefined && context.#queues.some((own) => isSameQueue(own, queue));
   }
@@ -53,13 +58,7 @@ export class JobContext {
 }
 
 /** Whether two objects stand for one queue, as far as their clients' URLs tell. */
-export function isSameQueue(one: RemoteQueue, other: RemoteQueue): boolean {
+export function isSameQueue(one: QueueIdentity, other: QueueIdentity): boolean {
   if (one.name !== other.name || one.stream !== other.stream) return false;
-  if (one.inline !== undefined || other.inline !== undefined)
-    return one.inline !== undefined && other.inline !== undefined;
-  return urlsOf(one).some((url) => urlsOf(other).includes(url));
-}
-
-function urlsOf({ transport }: RemoteQueue): string[] {
-  return transport.settings.urls.map((url) => new URL(url).href);
+  return one.urls.some((url) => other.urls.includes(url));
 }

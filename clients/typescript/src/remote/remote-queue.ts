@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+import { RequestFailed } from "../base/errors.js";
+import type { WireQueue } from "../base/wire.js";
+import { isRefusal } from "../http/replies.js";
+import { abortable, retryingFor } from "../http/retry.js";
+import type { Request } from "../http/server.js";
+import { SharedRequests } from "../http/shared-requests.js";
+import type { Transport } from "../http/transport.js";
 import type { Client } from "./client.js";
-import { RequestFailed } from "./errors.js";
-import { isRefusal } from "./http/replies.js";
-import { abortable, retryingFor } from "./http/retry.js";
-import type { Request } from "./http/server.js";
-import { SharedRequests } from "./http/shared-requests.js";
-import type { Transport } from "./http/transport.js";
 import { InlineJobs } from "./inline-jobs.js";
-import { type LookupKind, Lookups } from "./lookups.js";
-import type { Outbox } from "./outbox/outbox.js";
+import { JobContext } from "./job-context.js";
 import type { WireOption } from "./queue-options.js";
-import type { WireQueue } from "./wire.js";
-import { JobContext } from "./worker/context.js";
 
 /** Where a queue is on the server. A queue is a consumer group of a topic, and its jobs are that topic's events. */
 export interface Place {
@@ -32,7 +30,6 @@ export class RemoteQueue {
   /** In the inline mode, the jobs that were sent. Such a queue makes no requests. */
   readonly inline: InlineJobs | undefined;
   #sends: SharedRequests | undefined;
-  readonly #lookups: Partial<Record<LookupKind, Lookups>> = {};
   #place: Place | undefined;
   #lookup: Promise<Place> | undefined;
 
@@ -42,7 +39,6 @@ export class RemoteQueue {
     readonly stream: string,
     readonly name: string,
     readonly options: readonly WireOption[],
-    readonly outbox?: Outbox,
   ) {
     if (/^\d+$/.test(stream)) {
       throw new TypeError(`"${stream}" cannot name a stream, because it would be read as an id. Add a letter to it.`);
@@ -55,6 +51,10 @@ export class RemoteQueue {
 
   get transport(): Transport {
     return this.client.transport;
+  }
+
+  get urls(): string[] {
+    return this.inline === undefined ? this.transport.settings.urls.map((url) => new URL(url).href) : ["inline"];
   }
 
   get sends(): SharedRequests {
@@ -76,10 +76,6 @@ export class RemoteQueue {
   /** Makes the next use look the queue up again, because it may have been changed or deleted. */
   forget(): void {
     this.#place = undefined;
-  }
-
-  lookups(kind: LookupKind): Lookups {
-    return (this.#lookups[kind] ??= new Lookups(this, kind));
   }
 
   /** How many milliseconds a read keeps trying. A web request should fail soon, but a handler would lose a try. */

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 import { inspect } from "node:util";
-import { type Duration, millis, TIMER_MAX } from "./duration.js";
-import { pause } from "./http/retry.js";
-import { checkOptions } from "./options.js";
-import type { Queue } from "./queue.js";
-import type { RunningJob } from "./task.js";
-import { Pools } from "./worker/pools.js";
-import { stopOnSignals } from "./worker/signals.js";
-import { checkTasks } from "./worker/worked-queue.js";
-import { Worker, type WorkerSettings } from "./worker/worker.js";
+import { type Duration, millis, TIMER_MAX } from "../base/duration.js";
+import { checkOptions } from "../base/options.js";
+import { pause } from "../http/retry.js";
+import type { DeclaredQueue } from "../tasks/declared-queue.js";
+import type { RunningJob } from "../tasks/handler.js";
+import { Pools } from "./pools.js";
+import { stopOnSignals } from "./signals.js";
+import { checkTasks } from "./worked-queue.js";
+import { Worker, type WorkerSettings } from "./worker.js";
 
 type Concurrency = number | (() => number);
 
@@ -53,7 +53,7 @@ const OPTIONS: (keyof WorkOptions)[] = [
  * The worker outlasts outages. The promise is only rejected if the server refuses the worker for good, for example
  * because its token is wrong or its queue was deleted.
  */
-export async function work(queues: readonly Queue[], options: WorkOptions = {}): Promise<void> {
+export async function work(queues: readonly DeclaredQueue[], options: WorkOptions = {}): Promise<void> {
   const settings = settingsOf(queues, options);
   const worker = queues.every(({ client }) => client.isInline) ? idleWorker(queues) : new Worker(queues, settings);
   const { signal } = options;
@@ -69,7 +69,7 @@ export async function work(queues: readonly Queue[], options: WorkOptions = {}):
 }
 
 /** In the inline mode, the sends run all jobs. An application that also starts a worker keeps working. */
-function idleWorker([first]: readonly Queue[]): Pick<Worker, "run" | "stop"> {
+function idleWorker([first]: readonly DeclaredQueue[]): Pick<Worker, "run" | "stop"> {
   const stopping = new AbortController();
   return {
     run() {
@@ -81,7 +81,7 @@ function idleWorker([first]: readonly Queue[]): Pick<Worker, "run" | "stop"> {
 }
 
 /** @internal Checks the arguments of a worker, and fills in the defaults. */
-export function settingsOf(queues: readonly Queue[], options: WorkOptions): WorkerSettings {
+export function settingsOf(queues: readonly DeclaredQueue[], options: WorkOptions): WorkerSettings {
   checkOptions(options, OPTIONS, "A worker");
   if (!(queues.length > 0)) throw new TypeError("A worker needs a list of queues, such as [urgent, bulk].");
   queues.forEach(checkTasks);

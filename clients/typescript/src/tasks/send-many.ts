@@ -1,32 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-import { KeptlogError, RequestFailed, SendUnconfirmed, TimeoutError } from "./errors.js";
-import { runInline } from "./inline.js";
-import { awaitEnds, Job, type ResultOptions, statuses } from "./job.js";
-import type { JobAddress } from "./lookups.js";
-import { checkName, checkOptions } from "./options.js";
-import { writeJobs } from "./outbox/calls.js";
-import { Parts } from "./outbox/rows.js";
-import { throughOutbox, type Write } from "./outbox/writer.js";
-import { PreparedJob, type TransactionOptions } from "./prepared-job.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import { checkInput } from "./schema.js";
+import { KeptlogError, RequestFailed, SendUnconfirmed, TimeoutError } from "../base/errors.js";
+import { checkName, checkOptions } from "../base/options.js";
+import { checkInput } from "../base/schema.js";
+import { type JobStatus, resultOf, statusOf } from "../base/status.js";
+import { tracedSend } from "../base/tracing.js";
+import { NO_ID } from "../base/wire.js";
+import type { JobQueue } from "../jobs/job-queue.js";
+import { awaitEnds, Job, type ResultOptions, type SentJob, statuses } from "../jobs/job.js";
+import { writeJobs } from "../jobs/outbox-calls.js";
+import type { TransactionOptions } from "../outbox/database.js";
+import { Parts } from "../outbox/rows.js";
+import { throughOutbox, type Write } from "../outbox/writer.js";
 import {
-  cancelledRepeat,
   EVENTS_TYPE,
   ownHeaders,
   partKey,
   type Post,
   REQUEST_MAX_BYTES,
   REQUEST_MAX_JOBS,
-  type SentJob,
   sharedList,
-  store,
-  storeOne,
-} from "./send.js";
-import { type JobStatus, resultOf, statusOf } from "./status.js";
-import { tracedSend } from "./tracing.js";
-import { NO_ID } from "./wire.js";
-import { isSameQueue } from "./worker/context.js";
+} from "../remote/encoded-job.js";
+import type { JobAddress } from "../remote/job-address.js";
+import { isSameQueue } from "../remote/job-context.js";
+import { runInline } from "./inline.js";
+import { PreparedJob } from "./prepared-job.js";
+import { cancelledRepeat, store, storeOne } from "./send.js";
 
 export interface SendManyOptions extends TransactionOptions {
   /**
@@ -38,16 +36,24 @@ export interface SendManyOptions extends TransactionOptions {
   idempotencyKey?: string | undefined;
 }
 
+// The member is declared here, so that the errors need not import the layers above them.
+declare module "../base/errors.js" {
+  interface KeptlogError {
+    /** After `sendMany` without a last job, this has each job that is confirmed, and undefined for the others. */
+    stored?: readonly (SentJob | undefined)[];
+  }
+}
+
 /** The jobs that `sendMany` has stored. */
 export class SentJobs<Result = unknown, Last = undefined> {
   /** The jobs in their order, without the last job of a batch. */
   readonly jobs: readonly SentJob<Result>[];
   /** The job that runs after the others. */
   readonly last: Last;
-  readonly #queue: RemoteQueue;
+  readonly #queue: JobQueue;
 
   /** @internal */
-  constructor(queue: RemoteQueue, jobs: readonly SentJob<Result>[], last: Last) {
+  constructor(queue: JobQueue, jobs: readonly SentJob<Result>[], last: Last) {
     this.#queue = queue;
     this.jobs = jobs;
     this.last = last;
@@ -80,7 +86,7 @@ export class SentJobs<Result = unknown, Last = undefined> {
 
 /** @internal */
 export async function sendMany(
-  queue: RemoteQueue,
+  queue: JobQueue,
   given: Iterable<PreparedJob>,
   options: SendManyOptions,
 ): Promise<SentJobs<unknown, SentJob | undefined>> {
@@ -105,19 +111,20 @@ export async function sendMany(
 
 /** Runs the jobs' hooks, and then takes the jobs to their handlers in the inline mode, to the outbox or to the server. */
 async function storeMany(
-  queue: RemoteQueue,
+  queue: JobQueue,
   write: Write | undefined,
   given: readonly PreparedJob[],
   { last, idempotencyKey: key }: SendManyOptions,
   trace: Post["traceHeaders"],
 ): Promise<SentJob[]> {
   const isBatch = last !== undefined;
-  const parts = new Parts(trace, key, isBatch);
+  const parts = new Parts<PreparedJob>(trace, key, isBatch);
   const hooked = given.some((job) => job.hooks.length > 0) ? await parts.divideWithHooks(given) : undefined;
   const jobs = hooked?.flatMap((part) => part.jobs) ?? given;
-  if (queue.inline !== undefined) return await runInline(queue, queue.inline, jobs, trace, isBatch);
-  const written = write && (await writeJobs(queue, write, jobs, () => hooked ?? parts.divide(jobs), trace));
-  if (written !== undefined) return written;
+  const addresses = queue.inline
+    ? await runInline(queue, queue.inline, jobs, trace, isBatch)
+    : write && (await writeJobs(queue, write, jobs, () => hooked ?? parts.divide(jobs), trace));
+  if (addresses !== undefined) return addresses.map((address) => new Job(queue, address) as SentJob);
   const sending = new Sending(queue, jobs);
   try {
     if (isBatch) await sending.asBatch(key, trace);
@@ -129,7 +136,7 @@ async function storeMany(
   return sending.stored as SentJob[];
 }
 
-function check(queue: RemoteQueue, job: PreparedJob, takesOwnKeys: boolean): void {
+function check(queue: JobQueue, job: PreparedJob, takesOwnKeys: boolean): void {
   if (!(job instanceof PreparedJob)) throw new TypeError("sendMany takes the jobs that prepare returns.");
   if (job.idempotencyKey !== undefined && !takesOwnKeys) {
     throw new TypeError("With last or idempotencyKey, all jobs have one key. Give none of them its own.");
@@ -146,11 +153,11 @@ function check(queue: RemoteQueue, job: PreparedJob, takesOwnKeys: boolean): voi
 /** Stores the jobs of one call, and notes which of them are confirmed. */
 class Sending {
   readonly stored: (SentJob | undefined)[];
-  readonly #queue: RemoteQueue;
+  readonly #queue: JobQueue;
   readonly #jobs: readonly PreparedJob[];
   readonly #sharedList: string | undefined;
 
-  constructor(queue: RemoteQueue, jobs: readonly PreparedJob[]) {
+  constructor(queue: JobQueue, jobs: readonly PreparedJob[]) {
     this.stored = jobs.map(() => undefined);
     this.#queue = queue;
     this.#jobs = jobs;

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls for an application's admin page. Each needs only the permission manage_jobs.
-import { type Duration, millis } from "./duration.js";
+import { type Duration, millis } from "../base/duration.js";
+import { checkName, checkOptions } from "../base/options.js";
+import type { JobState } from "../base/states.js";
+import { dateOf, type JobStatus, statusOf } from "../base/status.js";
+import type { WireGroup, WireJob, WireTask, WireTasks, WireTimes, WireWorker } from "../base/wire.js";
+import type { TransactionOptions } from "../outbox/database.js";
+import { throughOutbox } from "../outbox/writer.js";
+import type { JobQueue } from "./job-queue.js";
 import { lookUp } from "./job.js";
-import { checkName, checkOptions } from "./options.js";
-import { writeCancelName } from "./outbox/calls.js";
-import { throughOutbox } from "./outbox/writer.js";
-import type { TransactionOptions } from "./prepared-job.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import { dateOf, type JobState, type JobStatus, statusOf } from "./status.js";
-import type { WireGroup, WireJob, WireTask, WireTasks, WireTimes, WireWorker } from "./wire.js";
+import { writeCancelName } from "./outbox-calls.js";
 
 /** The number of a queue's jobs in each state. `done` and `skipped` count since the queue's last reset or purge. */
 export interface Counts {
@@ -87,7 +88,7 @@ const PAGE_JOBS = 100;
 const NAMED_JOBS_MAX = 1_000;
 
 /** @internal */
-export async function counts(queue: RemoteQueue): Promise<Counts> {
+export async function counts(queue: JobQueue): Promise<Counts> {
   const [group, figures] = await Promise.all([
     queue.call<WireGroup>("GET", ({ groupPath }) => groupPath),
     queue.call<WireTasks>("GET", ({ groupPath }) => `${groupPath}/tasks`),
@@ -116,7 +117,7 @@ function taskCounts({ done = 0, failed = 0, died = 0, recent, wait, run }: Parti
 }
 
 /** @internal */
-export async function workers(queue: RemoteQueue): Promise<WorkerStatus[]> {
+export async function workers(queue: JobQueue): Promise<WorkerStatus[]> {
   const reply = await queue.call<{ workers: WireWorker[] }>("GET", ({ groupPath }) => `${groupPath}/workers`);
   return reply.workers.map((worker) => ({
     name: worker.user_agent ?? undefined,
@@ -128,7 +129,7 @@ export async function workers(queue: RemoteQueue): Promise<WorkerStatus[]> {
 }
 
 /** @internal */
-export async function pause(queue: RemoteQueue, options: PauseOptions): Promise<void> {
+export async function pause(queue: JobQueue, options: PauseOptions): Promise<void> {
   // A bare duration, such as 30_000, would otherwise pause the queue for good.
   if (Object.prototype.toString.call(options) !== "[object Object]") {
     throw new TypeError('pause takes an object, such as { duration: "30s" }.');
@@ -142,12 +143,12 @@ export async function pause(queue: RemoteQueue, options: PauseOptions): Promise<
 }
 
 /** @internal */
-export async function resume(queue: RemoteQueue): Promise<void> {
+export async function resume(queue: JobQueue): Promise<void> {
   if (queue.inline === undefined) await queue.call("PUT", ({ groupPath }) => groupPath, { options: { paused: false } });
 }
 
 /** @internal */
-export async function* listJobs(queue: RemoteQueue, options: ListOptions): AsyncGenerator<JobStatus, void> {
+export async function* listJobs(queue: JobQueue, options: ListOptions): AsyncGenerator<JobStatus, void> {
   checkOptions(options, ["state", "task", "key", "limit"], "jobs");
   let { limit: left = Infinity } = options;
   if (!(left >= 0)) throw new RangeError("limit must be a number from 0 up.");
@@ -173,7 +174,7 @@ export async function* listJobs(queue: RemoteQueue, options: ListOptions): Async
 }
 
 /** @internal Retries or skips the selected jobs, and returns their number. */
-export async function decide(queue: RemoteQueue, action: "retry" | "skip", selection: JobSelection): Promise<number> {
+export async function decide(queue: JobQueue, action: "retry" | "skip", selection: JobSelection): Promise<number> {
   checkOptions(selection, ["state", "task", "key", "ids"], action);
   const { ids, ...filter } = selection;
   if (typeof filter.state !== "string")
@@ -197,7 +198,7 @@ export async function decide(queue: RemoteQueue, action: "retry" | "skip", selec
   }
 }
 
-async function matching(queue: RemoteQueue, ids: JobSelection["ids"], filter: JobSelection): Promise<object[]> {
+async function matching(queue: JobQueue, ids: JobSelection["ids"], filter: JobSelection): Promise<object[]> {
   if (!Array.isArray(ids)) throw new TypeError("ids must be an array of ids.");
   const addresses = [...new Set<string>(ids)].map((id) => ({ id, position: undefined }));
   return (await lookUp(queue, "status", addresses, queue.client.retryTimeout))
@@ -210,7 +211,7 @@ async function matching(queue: RemoteQueue, ids: JobSelection["ids"], filter: Jo
 
 /** @internal Returns the number of the jobs, or undefined if the call has joined a transaction. */
 export function cancelWaiting(
-  queue: RemoteQueue,
+  queue: JobQueue,
   task: string,
   name: string,
   { transaction }: TransactionOptions,

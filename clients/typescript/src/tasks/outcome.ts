@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { inspect } from "node:util";
-import { messageOf, Reject, Retry, Snooze } from "../errors.js";
-import { toJson } from "../json.js";
+import { messageOf, Reject, Retry, Snooze } from "../base/errors.js";
+import { toJson } from "../base/json.js";
 
 /** The outcome of a job that is not done, with its members as they are on the wire. */
 export interface Release {

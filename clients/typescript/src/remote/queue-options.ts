@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { type Duration, millis } from "./duration.js";
+import { type Duration, millis } from "../base/duration.js";
 
 /** The options that the server keeps for a queue. A worker sets those that are given, and resets those that its code has dropped. */
 export interface ServerOptions {

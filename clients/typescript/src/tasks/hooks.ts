@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import type { AroundHook, RunningJob } from "../task.js";
+import type { AroundHook, RunningJob } from "./handler.js";
 import { Watched } from "./watched.js";
 
 /** Calls a handler inside these hooks, of which the first is the outermost, and returns the job's result. */

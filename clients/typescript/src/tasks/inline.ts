@@ -1,36 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 // The inline mode, in which a send runs its handler once in place of storing its job.
-import { Batch } from "./batch.js";
-import { parseDuration } from "./duration.js";
-import { InvalidInput, KeptlogError } from "./errors.js";
-import type { InlineJobs } from "./inline-jobs.js";
-import { Job } from "./job.js";
-import { toJson } from "./json.js";
-import type { JobAddress } from "./lookups.js";
-import { newId } from "./outbox/rows.js";
-import { Transaction } from "./outbox/transaction.js";
+import { parseDuration } from "../base/duration.js";
+import { InvalidInput, KeptlogError } from "../base/errors.js";
+import { toJson } from "../base/json.js";
+import { readInput } from "../base/schema.js";
+import { storedHeaders, traced } from "../base/tracing.js";
+import { headersOf, type WireJob } from "../base/wire.js";
+import { Batch } from "../jobs/batch.js";
+import type { JobQueue } from "../jobs/job-queue.js";
+import { newId } from "../outbox/rows.js";
+import { Transaction } from "../outbox/transaction.js";
+import type { Post } from "../remote/encoded-job.js";
+import type { InlineAddress, InlineJobs } from "../remote/inline-jobs.js";
+import type { JobAddress } from "../remote/job-address.js";
+import { JobContext } from "../remote/job-context.js";
+import type { TaskDefinition } from "./declared-queue.js";
+import type { RunningJob } from "./handler.js";
+import { within } from "./hooks.js";
+import { doneWith, PROGRESS_MAX_BYTES, releaseFor } from "./outcome.js";
 import type { PreparedJob } from "./prepared-job.js";
-import type { RemoteQueue } from "./remote-queue.js";
-import { readInput } from "./schema.js";
-import type { Post, SentJob } from "./send.js";
-import { tasksFor } from "./task-registry.js";
-import type { RunningJob, TaskDefinition } from "./task.js";
-import { storedHeaders, traced } from "./tracing.js";
-import { headersOf, type WireJob } from "./wire.js";
-import { JobContext } from "./worker/context.js";
-import { within } from "./worker/hooks.js";
-import { doneWith, PROGRESS_MAX_BYTES, releaseFor } from "./worker/outcome.js";
-import { ambiguity } from "./worker/worked-queue.js";
+import { ambiguity, tasksFor } from "./task-registry.js";
 
 /** Runs the jobs that are due in their order, and throws what the first failing handler throws. */
 export async function runInline(
-  queue: RemoteQueue,
+  queue: JobQueue,
   memory: InlineJobs,
   jobs: readonly PreparedJob[],
   trace: Post["traceHeaders"],
   isBatch = false,
-): Promise<SentJob[]> {
-  const addresses: JobAddress[] = [];
+): Promise<JobAddress[]> {
+  const addresses: InlineAddress[] = [];
   for (const [index, prepared] of jobs.entries()) {
     const { id = newId(), task, key, headers, deliver_after: delay, deliver_at: at } = prepared.members;
     const data: unknown = JSON.parse(prepared.data);
@@ -51,7 +50,7 @@ export async function runInline(
     }
     addresses.push({ id, position: { partition: job.partition_id, offset: job.offset }, inline: job });
   }
-  return addresses.map((address) => new Job(queue, address) as SentJob);
+  return addresses;
 }
 
 async function run(prepared: PreparedJob, stored: WireJob, batch: Batch | undefined): Promise<void> {
