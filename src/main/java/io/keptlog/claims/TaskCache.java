@@ -22,7 +22,6 @@ final class TaskCache {
 
     private static final int BLOCK_JOBS = 64;
     private static final int BLOCK_BYTES = 1 << 10;
-    private static final int BLOCKS_MIN = 64;
     private static final int BLOCKS_MAX = 8_192;
     /** The cache takes this part of the memory for claims, on top of that memory. */
     private static final int MEMORY_PART = 16;
@@ -43,7 +42,7 @@ final class TaskCache {
 
     TaskCache(long claimsMemoryBytes) {
         blocks = CacheBuilder.newBuilder()
-                .maximumSize(Math.clamp(claimsMemoryBytes / MEMORY_PART / BLOCK_BYTES, BLOCKS_MIN, BLOCKS_MAX))
+                .maximumSize(Math.min(Math.ceilDiv(claimsMemoryBytes, MEMORY_PART * BLOCK_BYTES), BLOCKS_MAX))
                 .<Key, Block>build()
                 .asMap();
     }
