@@ -50,6 +50,7 @@
     <jackson.version>3.1.10</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
     <lz4.version>1.16.0</lz4.version>
+    <slf4j.version>2.0.20</slf4j.version>
     <zstd.version>1.6.0-3</zstd.version>
     <error-prone.version>2.53.0</error-prone.version>
     <nullaway.version>0.14.4</nullaway.version>

@@ -38,6 +38,13 @@
       <optional>true</optional>
     </dependency>
     <dependency>
+      <!-- With it, the MDC names the job that a task's handler is running. -->
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>${slf4j.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
       <!-- Annotations for compilers; not needed at run time. -->
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>

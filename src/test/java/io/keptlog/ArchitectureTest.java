@@ -237,9 +237,11 @@ class ArchitectureTest {
         holds(classes()
                 .that()
                 .resideInAPackage("io.keptlog.client..")
-                // It uses the compression libraries only if they are there.
+                // It uses the compression libraries and SLF4J only if they are there.
                 .and()
                 .doNotHaveFullyQualifiedName("io.keptlog.client.Codecs")
+                .and()
+                .doNotHaveFullyQualifiedName("io.keptlog.client.tasks.JobMdc")
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage(

@@ -16,7 +16,7 @@ import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.OnQueue;
 import io.keptlog.client.tasks.ResultGoneException;
 import io.keptlog.client.tasks.Schedule;
-import io.keptlog.client.tasks.SendHook;
+import io.keptlog.client.tasks.SendObserver;
 import io.keptlog.client.tasks.SendManyException;
 import io.keptlog.client.tasks.SendOptions;
 import io.keptlog.client.tasks.SentJobs;
@@ -89,7 +89,7 @@ class ClientJobsTest extends ClientFixture {
     void aJobIsPlainJsonWithItsTaskMembersAndOptions() {
         jobs = client.newJobs().stream(stream)
                 .queueOptions("billing", Map.of("max_deliveries", "3"))
-                .sendHook(new SendHook() {
+                .sendObserver(new SendObserver() {
                     @Override
                     public <T> T around(Send send, Supplier<T> proceed) {
                         send.headers().put("sent", send.task() + " to " + send.queue());

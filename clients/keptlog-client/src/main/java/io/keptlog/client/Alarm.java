@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client;
 
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -31,6 +32,12 @@ final class Alarm {
         }
         ringBy(nanos);
         return false;
+    }
+
+    /** Rings now, and returns whether an earlier ring has gone unanswered for this long. */
+    boolean isIgnoredFor(Duration time, long nowNanos) {
+        ringBy(nowNanos);
+        return nowNanos - dueNanos.get() > time.toNanos();
     }
 
     /** Waits until the alarm rings, and then forgets all times. The caller must look at them, and ask again for the later ones. */

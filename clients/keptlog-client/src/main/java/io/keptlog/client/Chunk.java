@@ -2,12 +2,14 @@
 package io.keptlog.client;
 
 import io.keptlog.client.internal.LogText;
+import io.keptlog.client.internal.TaskRules;
 import java.lang.System.Logger.Level;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +22,8 @@ final class Chunk extends Run {
 
     /** The index of the first job whose turn has not come. */
     private int next;
+    /** Whether the current job's handler was stopped. Only the run's thread uses this field. */
+    private boolean wasStopped;
 
     private Chunk(WorkerContext worker, List<ClaimedJob> jobs) {
         super(worker, jobs);
@@ -60,7 +64,7 @@ final class Chunk extends Run {
     int handle() {
         int handled = 0;
         for (ClaimedJob job = next(); job != null; job = next()) {
-            Outcome outcome = deliver(job);
+            Outcome outcome = worker.loggedQueue() == null ? deliver(job) : deliverAndLog(job);
             handled++;
             end(job, outcome);
             if (!outcome.isDone()) {
@@ -94,9 +98,43 @@ final class Chunk extends Run {
         }
     }
 
+    private Outcome deliverAndLog(ClaimedJob job) {
+        long startNanos = System.nanoTime();
+        wasStopped = false;
+        Outcome outcome = deliver(job);
+        String how =
+                switch (outcome.kind()) {
+                    case DONE -> "done";
+                    case RETURN, UNSTARTED -> "put_off";
+                    case REJECT -> "dead";
+                    case RETRY, UNREPORTED -> job.tries.isLast() ? "dead" : "failed";
+                };
+        ClientContext.LOG.log(
+                Level.INFO,
+                "A try has ended: queue=" + worker.loggedQueue() + " " + fields(job) + " delivery=" + job.tries.count()
+                        + " outcome=" + (wasStopped ? "stopped" : how) + " duration_ms="
+                        + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
+        return outcome;
+    }
+
+    private void warnOfCutTries(ClaimedJob job) {
+        Tries tries = job.tries;
+        if (tries.count() == 1
+                && tries.rules().maxDeliveries() > tries.limit()
+                && job.header(TaskRules.LIMITS_HEADER) != null
+                && worker.requests().mayWarnOf("cut tries")) {
+            ClientContext.LOG.log(
+                    Level.WARNING,
+                    "A job asks for " + tries.rules().maxDeliveries() + " tries, but the queue "
+                            + worker.requests().group + " allows it only " + tries.limit()
+                            + ". Raise the queue's max_deliveries: " + fields(job));
+        }
+    }
+
     private Outcome deliver(ClaimedJob job) {
         Tries tries = job.tries;
         if (tries.rules().isKnown()) {
+            warnOfCutTries(job);
             // The claim's flag outlasts a job that is put off, which replaces the reason.
             if (claim.leaseExpired
                     && (tries.hasFailedForGood() || tries.lastReason().contains("lease"))) {
@@ -110,6 +148,7 @@ final class Chunk extends Run {
             }
         }
         Result result = start(List.of(job.event));
+        wasStopped = result.state() != State.HELD;
         Throwable thrown = result.failure();
         if (thrown == null) {
             return result.isDone() ? Outcome.DONE : job.givenBack();
@@ -162,7 +201,10 @@ final class Chunk extends Run {
     }
 
     private static void warn(String what, ClaimedJob job, Throwable failure) {
-        String task = LogText.escaped(String.valueOf(job.task()));
-        ClientContext.LOG.log(Level.WARNING, what + ": task=" + task + " id=" + job.id(), LogText.escaped(failure));
+        ClientContext.LOG.log(Level.WARNING, what + ": " + fields(job), LogText.escaped(failure));
+    }
+
+    private static String fields(ClaimedJob job) {
+        return "task=" + LogText.escaped(String.valueOf(job.task())) + " id=" + job.id();
     }
 }

@@ -108,12 +108,14 @@ final class ClientContext {
     /** One attempt. */
     Answer send(Request request) throws IOException, InterruptedException {
         requireOpen();
+        requireServer();
         return transport.send(request);
     }
 
     /** See {@link Transport#sendToOwner}. */
     Answer sendToOwner(Request request, int owner, Duration wait) throws IOException, InterruptedException {
         requireOpen();
+        requireServer();
         return transport.sendToOwner(request, owner, wait);
     }
 
@@ -196,6 +198,16 @@ final class ClientContext {
     void requireOpen() {
         if (closed) {
             throw new IllegalStateException("The client is closed.");
+        }
+    }
+
+    boolean isInline() {
+        return transport.servers() == 0;
+    }
+
+    void requireServer() {
+        if (isInline()) {
+            throw new IllegalStateException("This call needs a server, but the client's URL is inline.");
         }
     }
 

@@ -9,6 +9,7 @@ import io.keptlog.client.internal.Transport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Lets the package of tasks use a client's transport, shared requests and threads. */
 final class ContextForTasks implements ClientAccess {
@@ -108,6 +109,21 @@ final class ContextForTasks implements ClientAccess {
     @Override
     public void onClose(Runnable action) {
         context.opened(new ClientContext.Resource(false, () -> {}, action));
+    }
+
+    @Override
+    public boolean isInline() {
+        return context.isInline();
+    }
+
+    @Override
+    public RunningJob inlineJob(ObjectNode status) {
+        return new InlineJob(context, status);
+    }
+
+    @Override
+    public void requireServer() {
+        context.requireServer();
     }
 
     @Override

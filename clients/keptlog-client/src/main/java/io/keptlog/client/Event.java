@@ -22,7 +22,7 @@ public final class Event {
     private final byte[] payload;
     private final Attributes attributes;
     /** A claim sets this before any handler sees the event. */
-    private @Nullable ClaimedJob job;
+    private @Nullable RunningJob job;
 
     record Attributes(
             byte @Nullable [] key, @Nullable String contentType, List<Header> headers, @Nullable Instant deliverAt) {
@@ -103,17 +103,17 @@ public final class Event {
      * @throws IllegalStateException if the event comes from a reader or from a list of jobs
      */
     public RunningJob job() {
-        return claimedJob();
-    }
-
-    ClaimedJob claimedJob() {
         if (job == null) {
             throw new IllegalStateException("Only an event that a group's worker has claimed is a running job.");
         }
         return job;
     }
 
-    void markClaimed(ClaimedJob claimed) {
+    ClaimedJob claimedJob() {
+        return (ClaimedJob) job();
+    }
+
+    void markClaimed(RunningJob claimed) {
         job = claimed;
     }
 

@@ -27,9 +27,9 @@ public final class GroupInfo {
         return json.path("dead_letters").asLong(0);
     }
 
-    /** Whether the group hands out nothing, because a user has paused it or it has paused itself. */
+    /** Whether the group hands out nothing, because a user has paused it, also for a time, or it has paused itself. */
     public boolean isPaused() {
-        return json.path("paused").asBoolean(false);
+        return json.path("paused").asBoolean(false) || json.hasNonNull("paused_until");
     }
 
     /** Why the group has paused itself; null if it has not. Setting the option {@code paused} to {@code false} resumes it. */

@@ -58,6 +58,14 @@ public final class KeptlogClient implements AutoCloseable {
         return new Jobs.Builder(this, access);
     }
 
+    /**
+     * Whether the URL is {@code inline}, as in a test. Sending a job then runs its handler at once, and each call that needs a
+     * server throws an {@link IllegalStateException}.
+     */
+    public boolean isInline() {
+        return context.isInline();
+    }
+
     /** Prepares a producer, which sends to any topic. */
     public Producer.Builder newProducer() {
         return new Producer.Builder(context);
@@ -97,10 +105,17 @@ public final class KeptlogClient implements AutoCloseable {
 
         private Builder() {}
 
-        /** The server, or several brokers of one cluster; a string may list them with commas. The default is http://127.0.0.1:3000. */
+        /**
+         * The server, or several brokers of one cluster; a string may list them with commas. The default is http://127.0.0.1:3000.
+         * The URL {@code inline} makes a client {@linkplain KeptlogClient#isInline without a server}.
+         */
         public Builder urls(String... urls) {
             // Before the split, because a password may contain a comma. Other errors quote the URL.
             String all = String.join(",", urls);
+            if (all.strip().equals("inline")) {
+                this.urls = List.of();
+                return this;
+            }
             Require.that(!all.contains("@"), "A URL must not contain credentials. Use token or password.");
             Require.that(!all.contains("?") && !all.contains("#"), "A URL must not have a query or a fragment.");
             List<URI> parsed = Arrays.stream(urls)

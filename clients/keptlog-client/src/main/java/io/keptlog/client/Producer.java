@@ -101,6 +101,7 @@ public final class Producer implements AutoCloseable {
     }
 
     private void requireOpen() {
+        shared.client().requireServer();
         if (closed) {
             throw new KeptlogException("closed", 0, "The producer is closed.", null);
         }

@@ -71,6 +71,8 @@ abstract class Run {
         /** Whether the handler was told to stop because its job is cancelled. Its time limit still applies. */
         boolean cancelled;
 
+        boolean isGivenUp;
+
         Call(List<Event> events) {
             this.events = events;
             first = events.getFirst().claimedJob();
@@ -171,6 +173,9 @@ abstract class Run {
     /** Clears an interrupt that was meant for the handler. */
     private synchronized Left leave(Call own) {
         call = null;
+        if (own.isGivenUp) {
+            worker.givenUp().decrementAndGet();
+        }
         var left = new Left(state, own.stop != null && own.stop.isMissed() && !own.first.hasShownStop());
         var unused = Thread.interrupted();
         return left;
@@ -326,6 +331,8 @@ abstract class Run {
 
     private void giveUp(Call running) {
         state = State.LOST;
+        running.isGivenUp = true;
+        worker.givenUp().incrementAndGet();
         ClaimedJob job = running.first;
         ClientContext.LOG.log(
                 Level.ERROR,

@@ -16,6 +16,7 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -34,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Worker implements AutoCloseable {
     private static final int BATCH_EVENTS = 100;
+    private static final Duration STUCK_AFTER = Duration.ofMinutes(1);
 
     private final ClientContext context;
     private final WorkerContext shared;
@@ -52,6 +54,7 @@ public final class Worker implements AutoCloseable {
 
     private Worker(Builder settings, BatchHandler handler, boolean inBatches, boolean drains) {
         context = settings.context;
+        context.requireServer();
         var owners = new PartitionOwners(context, settings.topicPath);
         owners.askEarly();
         var group = new GroupRequests(context, settings.groupPath, settings.topic, settings.group, owners);
@@ -67,9 +70,11 @@ public final class Worker implements AutoCloseable {
                 Objects.requireNonNullElse(settings.taskRules, event -> ofQueue),
                 settings.afterFailures,
                 settings.shutdownTimeout,
+                settings.loggedQueue,
                 group,
                 new Notifier(settings.listener, this::stop, settings.nanoClock, context.servers()),
                 new Alarm(),
+                new AtomicInteger(),
                 new AtomicBoolean(),
                 new AtomicBoolean(settings.paused));
         handlerThreads = settings.threadFactory == null
@@ -149,6 +154,16 @@ public final class Worker implements AutoCloseable {
     /** False once the worker was stopped, or has stopped because the server refuses it. */
     public boolean isRunning() {
         return !shared.isStopping().get();
+    }
+
+    /**
+     * Whether the worker can run no job and cannot heal itself. Either all its threads are held by handlers that have not stopped
+     * after their time limit or a lost lease, or its own loop has not turned for a minute. It makes no request and never blocks.
+     */
+    public boolean isStuck() {
+        return isRunning()
+                && (shared.givenUp().get() >= shared.concurrency()
+                        || shared.alarm().isIgnoredFor(STUCK_AFTER, System.nanoTime()));
     }
 
     /** Completes when the worker has ended; with a {@link KeptlogException} if the server has refused it for good. */
@@ -237,6 +252,7 @@ public final class Worker implements AutoCloseable {
         private Duration shutdownTimeout = Duration.ofSeconds(30);
         private Predicate<Event> afterFailures = last -> false;
         private @Nullable Function<Event, TaskRules> taskRules;
+        private @Nullable String loggedQueue;
         private WorkerListener listener = new WorkerListener() {};
 
         Builder(ClientContext context, String stream, String topic, String group) {
@@ -352,6 +368,12 @@ public final class Worker implements AutoCloseable {
         /** For {@code TaskWorker}. Like all of {@code io.keptlog.client.internal}, this method can change with any release. */
         public Builder taskRules(Function<Event, TaskRules> rules) {
             taskRules = Objects.requireNonNull(rules);
+            return this;
+        }
+
+        /** For {@code TaskWorker}, like {@link #taskRules}. Logs a line for each try under this name, unless it is null. */
+        public Builder logJobs(@Nullable String queue) {
+            loggedQueue = queue;
             return this;
         }
 

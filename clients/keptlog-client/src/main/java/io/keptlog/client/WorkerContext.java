@@ -4,8 +4,10 @@ package io.keptlog.client;
 import io.keptlog.client.internal.TaskRules;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings and services that the parts of one worker share.
@@ -16,6 +18,8 @@ import java.util.function.Predicate;
  * @param drains whether the worker ends as soon as no job is due
  * @param afterFailures tells whether a last job runs although its batch has failed
  * @param shutdownTimeout also how long a handler keeps its lease after its time limit
+ * @param loggedQueue the queue's name for the line about each try, or null if the worker logs none
+ * @param givenUp counts the handlers that still hold their threads although their jobs are given up
  */
 record WorkerContext(
         BatchHandler handler,
@@ -28,9 +32,11 @@ record WorkerContext(
         Function<Event, TaskRules> rules,
         Predicate<Event> afterFailures,
         Duration shutdownTimeout,
+        @Nullable String loggedQueue,
         GroupRequests requests,
         Notifier notifier,
         Alarm alarm,
+        AtomicInteger givenUp,
         AtomicBoolean isStopping,
         AtomicBoolean isPaused) {
 

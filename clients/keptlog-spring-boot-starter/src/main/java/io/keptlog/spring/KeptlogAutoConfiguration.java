@@ -3,9 +3,13 @@ package io.keptlog.spring;
 
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Producer;
+import io.keptlog.client.tasks.BeforeSend;
 import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.Outbox;
 import io.micrometer.observation.ObservationRegistry;
+import java.util.List;
+import org.springframework.beans.factory.BeanFactoryUtils;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -18,9 +22,11 @@ import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEn
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.boot.thread.Threading;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
+import org.springframework.util.function.SingletonSupplier;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Configures Keptlog from the properties {@code keptlog.client.*}. A {@link KeptlogClient} bean of the application replaces the one made here. */
@@ -73,11 +79,18 @@ public final class KeptlogAutoConfiguration {
             KeptlogClient client,
             ObjectProvider<JsonMapper> mapper,
             ObjectProvider<Outbox> outbox,
+            ListableBeanFactory beans,
             Observations observations,
             Environment environment) {
         Jobs.Builder jobs = ClientFactory.newJobs(client, properties, environment)
                 .jsonMapper(mapper.getIfUnique(JsonMapper::shared))
-                .sendHook(observations);
+                .sendObserver(observations);
+        if (BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, BeforeSend.class, true, false).length > 0) {
+            // A hook may need a bean that needs Jobs, so the hooks are looked up at the first send.
+            SingletonSupplier<List<BeforeSend>> hooks = SingletonSupplier.of(() ->
+                    beans.getBeanProvider(BeforeSend.class).orderedStream().toList());
+            jobs.beforeSend(job -> hooks.obtain().forEach(hook -> hook.beforeSend(job)));
+        }
         outbox.ifAvailable(jobs::outbox);
         return jobs.build();
     }
@@ -88,14 +101,15 @@ public final class KeptlogAutoConfiguration {
             Jobs jobs,
             Observations observations,
             ListenerRegistry listeners,
-            Environment environment) {
+            ApplicationContext context) {
         return new TaskContainer(
                 new AnnotatedBeans(beans),
                 jobs,
                 observations,
                 properties,
                 listeners,
-                Threading.VIRTUAL.isActive(environment));
+                new WorkerLiveness(context),
+                Threading.VIRTUAL.isActive(context.getEnvironment()));
     }
 
     /** Runs after all beans exist, so that a class which uses the template can also declare topics. Listeners start later. */
@@ -104,7 +118,7 @@ public final class KeptlogAutoConfiguration {
     SmartInitializingSingleton keptlogTopicDeclarer(
             KeptlogClient client, ObjectProvider<KeptlogTopic> topics, ListenerRegistry listeners) {
         return () -> new TopicDeclarer(client.admin(), listeners.starts())
-                .declare(topics.orderedStream().toList());
+                .declare(client.isInline() ? List.of() : topics.orderedStream().toList());
     }
 
     @Bean
@@ -116,8 +130,8 @@ public final class KeptlogAutoConfiguration {
             Environment environment) {
         var containers =
                 new ContainerFactory(client, observations, properties, Threading.VIRTUAL.isActive(environment));
-        return new ListenerRegistry(
-                beans, converter, containers, properties.listener().autoStartup());
+        boolean isAutoStartup = properties.listener().autoStartup() && !client.isInline();
+        return new ListenerRegistry(beans, converter, containers, isAutoStartup);
     }
 
     @Configuration(proxyBeanMethods = false)
@@ -131,7 +145,7 @@ public final class KeptlogAutoConfiguration {
                 ListenerRegistry listeners,
                 TaskContainer tasks,
                 ObjectProvider<PublicationBacklog> backlog) {
-            return new KeptlogHealthIndicator(client.admin(), listeners, tasks, backlog.getIfAvailable());
+            return new KeptlogHealthIndicator(client, listeners, tasks, backlog.getIfAvailable());
         }
     }
 }

@@ -14,7 +14,7 @@ import org.springframework.util.unit.DataSize;
 /**
  * The descriptions become the metadata that IDEs show.
  *
- * @param url URL of the server, or of several brokers of one cluster.
+ * @param url URL of the server, or of several brokers of one cluster. With "inline", there is no server, and each send runs its job at once.
  * @param username User to log in as. Defaults to KEPTLOG_ROOT_USERNAME, then to "iggy".
  * @param password Password of the user. Defaults to KEPTLOG_ROOT_PASSWORD.
  * @param token Personal access token. Takes precedence over a password.
@@ -58,11 +58,13 @@ record KeptlogClientProperties(
      * @param autoStartup Whether the worker starts with the application. Without it, this instance only sends jobs.
      * @param concurrency Number of jobs of each queue that this instance runs at once, unless the queue sets its own.
      * @param queues Queues whose jobs this instance runs. By default, it runs those of all its methods.
+     * @param logJobs Whether to log one line at the end of each try of a job.
      */
     record Worker(
             @DefaultValue("true") boolean autoStartup,
             @DefaultValue("8") int concurrency,
-            @DefaultValue Set<String> queues) {}
+            @DefaultValue Set<String> queues,
+            @DefaultValue("false") boolean logJobs) {}
 
     /**
      * The outbox, through which jobs join the transactions of the application's DataSource.

@@ -3,6 +3,7 @@ package io.keptlog.spring;
 
 import io.keptlog.client.Admin;
 import io.keptlog.client.GroupInfo;
+import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.KeptlogException;
 import java.util.Map;
 import java.util.Optional;
@@ -20,14 +21,19 @@ final class KeptlogHealthIndicator extends AbstractHealthIndicator {
     private static final Log LOG = LogFactory.getLog(KeptlogHealthIndicator.class);
 
     private final Admin admin;
+    private final boolean isInline;
     private final ListenerRegistry listeners;
     private final TaskContainer tasks;
     private final @Nullable PublicationBacklog backlog;
 
     KeptlogHealthIndicator(
-            Admin admin, ListenerRegistry listeners, TaskContainer tasks, @Nullable PublicationBacklog backlog) {
+            KeptlogClient client,
+            ListenerRegistry listeners,
+            TaskContainer tasks,
+            @Nullable PublicationBacklog backlog) {
         super("Keptlog's health check failed");
-        this.admin = admin.withoutRetries();
+        this.admin = client.admin().withoutRetries();
+        this.isInline = client.isInline();
         this.listeners = listeners;
         this.tasks = tasks;
         this.backlog = backlog;
@@ -35,6 +41,10 @@ final class KeptlogHealthIndicator extends AbstractHealthIndicator {
 
     @Override
     protected void doHealthCheck(Health.Builder health) {
+        if (isInline) {
+            health.up().withDetail("inline", true);
+            return;
+        }
         if (backlog != null) {
             health.withDetail("publications", backlog.details());
         }

@@ -7,7 +7,7 @@ import io.keptlog.client.EventHandler;
 import io.keptlog.client.Message;
 import io.keptlog.client.Receipt;
 import io.keptlog.client.RunningJob;
-import io.keptlog.client.tasks.SendHook;
+import io.keptlog.client.tasks.SendObserver;
 import io.micrometer.common.KeyValue;
 import io.micrometer.observation.Observation;
 import io.micrometer.observation.ObservationRegistry;
@@ -21,12 +21,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.MDC;
 
 /** Observes sends, listeners and tasks, with OpenTelemetry's names for messaging. The application's tracer writes and reads the headers. */
-final class Observations implements SendHook {
-    private static final String JOB_KEY = "keptlog.job";
-    private static final String TASK_KEY = "keptlog.task";
+final class Observations implements SendObserver {
     private static final String TASK_TAG = "messaging.keptlog.task";
 
     private final ObservationRegistry registry;
@@ -82,7 +79,7 @@ final class Observations implements SendHook {
                 .observe(proceed);
     }
 
-    /** Observes one try of a job, and names the job in the MDC meanwhile. */
+    /** Observes one try of a job. */
     @Nullable
     Object task(String queue, RunningJob job, Callable<@Nullable Object> handler) throws Exception {
         return handling("keptlog.task", queue, job, handler);
@@ -96,22 +93,13 @@ final class Observations implements SendHook {
 
     private @Nullable Object handling(String name, String queue, RunningJob job, Callable<@Nullable Object> handler)
             throws Exception {
-        String id = job.id().toString();
-        String task = Objects.requireNonNullElse(job.task(), KeyValue.NONE_VALUE);
-        MDC.put(JOB_KEY, id);
-        MDC.put(TASK_KEY, task);
-        try {
-            if (registry.isNoop()) {
-                return handler.call();
-            }
-            return observation(name, "process", queue, receiving(job.event()))
-                    .lowCardinalityKeyValue(TASK_TAG, task)
-                    .highCardinalityKeyValue("messaging.message.id", id)
-                    .<@Nullable Object, Exception>observeChecked(handler::call);
-        } finally {
-            MDC.remove(JOB_KEY);
-            MDC.remove(TASK_KEY);
+        if (registry.isNoop()) {
+            return handler.call();
         }
+        return observation(name, "process", queue, receiving(job.event()))
+                .lowCardinalityKeyValue(TASK_TAG, Objects.requireNonNullElse(job.task(), KeyValue.NONE_VALUE))
+                .highCardinalityKeyValue("messaging.message.id", job.id().toString())
+                .<@Nullable Object, Exception>observeChecked(handler::call);
     }
 
     private static ReceiverContext<Event> receiving(Event event) {

@@ -13,8 +13,10 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -31,11 +33,13 @@ import org.springframework.util.Assert;
 final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, SmartLifecycle {
     private static final Log LOG = LogFactory.getLog(TaskContainer.class);
     private static final long BACKOFF_MAX_SECONDS = 30;
+    private static final long LIVENESS_SECONDS = 1;
 
     private final TaskWorker.Builder settings;
     private final TaskRegistrar registrar;
     private final KeptlogClientProperties properties;
     private final ListenerRegistry listeners;
+    private final WorkerLiveness liveness;
     private final String stream;
     /** The newest worker of each queue, while this container runs. */
     private final Map<String, TaskWorker> workers = new ConcurrentSkipListMap<>();
@@ -51,12 +55,15 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
             Observations observations,
             KeptlogClientProperties properties,
             ListenerRegistry listeners,
+            WorkerLiveness liveness,
             boolean hasVirtualThreads) {
         this.properties = properties;
         this.listeners = listeners;
+        this.liveness = liveness;
         stream = jobs.stream();
         settings = TaskWorker.builder(jobs)
                 .concurrency(properties.worker().concurrency())
+                .logJobs(properties.worker().logJobs())
                 .shutdownTimeout(properties.shutdownTimeout());
         if (hasVirtualThreads) {
             settings.threadFactory(new VirtualThreadTaskExecutor("keptlog-task-").getVirtualThreadFactory());
@@ -125,7 +132,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
         for (TaskWorker current = Objects.requireNonNull(workers.get(queue)); ; current = settings.start(queue)) {
             workers.put(queue, current);
             try (TaskWorker running = current) {
-                CompletableFuture.anyOf(signal, running.termination()).join();
+                watch(queue, running, CompletableFuture.anyOf(signal, running.termination()));
                 // The application or its client is closing.
                 return;
             } catch (CompletionException e) {
@@ -137,6 +144,32 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
             if (!ListenerContainer.awaitRetry(signal, pauseSeconds)) {
                 return;
             }
+        }
+    }
+
+    /** Reports the worker's liveness until the future completes. A worker that has ended is not stuck, because another replaces it. */
+    private void watch(String queue, TaskWorker worker, CompletableFuture<?> end) {
+        try {
+            while (!awaitEnd(end)) {
+                liveness.report(queue, worker.isStuck() && worker.isRunning());
+            }
+        } finally {
+            liveness.report(queue, false);
+        }
+    }
+
+    /** Returns false after a timeout. Unlike a dependent future with a timeout, this leaves nothing behind in the future. */
+    private static boolean awaitEnd(CompletableFuture<?> end) {
+        try {
+            var unused = end.get(LIVENESS_SECONDS, TimeUnit.SECONDS);
+            return true;
+        } catch (TimeoutException stillRunning) {
+            return false;
+        } catch (ExecutionException e) {
+            throw new CompletionException(e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return true;
         }
     }
 
@@ -159,7 +192,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
     @Override
     public void drain(Drain... also) {
         Assert.state(
-                !isRunning(),
+                workers.values().stream().allMatch(worker -> worker.queues().isEmpty()),
                 "The worker is running, and would take some of the jobs. Give the test the property keptlog.client.worker.auto-startup=false.");
         if (!workedQueues.isEmpty()) {
             settings.drain(also);

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
+import io.keptlog.client.tasks.BeforeSend;
 import io.keptlog.client.tasks.JobHandle;
 import io.keptlog.client.tasks.JobNotFoundException;
 import io.keptlog.client.tasks.JobState;
@@ -17,6 +18,7 @@ import io.keptlog.client.tasks.Outbox;
 import io.keptlog.client.tasks.OutboxException;
 import io.keptlog.client.tasks.SendOptions;
 import io.keptlog.client.tasks.SentJobs;
+import io.keptlog.client.tasks.Task;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
@@ -87,6 +89,31 @@ class OutboxTest extends WithOutbox {
             shop().withPropertyValues("keptlog.client.url=http://127.0.0.1:" + away.getLocalPort())
                     .run(work);
         }
+    }
+
+    @Test
+    void theHookAtTheSendSeesTheIdsOfJobsInATransaction() {
+        List<UUID> ids = new ArrayList<>();
+        BeforeSend hook = job -> {
+            ids.add(job.id());
+            job.headers().put("tenant", "acme");
+        };
+        shop().withBean(BeforeSend.class, () -> hook).run(context -> {
+            Jobs jobs = context.getBean(Jobs.class);
+            Task<String> named = jobs.prepare(new Mail("named"), SendOptions.unique("a"));
+            List<JobHandle<String>> sent = transactionOf(context).execute(status -> jobs.<String>sendMany(
+                            List.of(new Mail("one"), new Mail("two"), named), SendOptions.maxDeliveries(1))
+                    .jobs());
+            awaitRows(0);
+
+            assertThat(ids).isEqualTo(sent.stream().map(JobHandle::id).toList());
+            jobs.newWorker()
+                    .task(Mail.class, (task, job) -> job.header("tenant") + " " + job.isLastDelivery())
+                    .drain();
+            assertThat(ids)
+                    .map(id -> jobs.job(Mail.class, id).result(PATIENCE))
+                    .containsExactly("acme true", "acme true", "acme true");
+        });
     }
 
     @Test

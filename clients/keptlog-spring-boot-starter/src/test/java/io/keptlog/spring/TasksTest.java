@@ -32,6 +32,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.aspectj.lang.ProceedingJoinPoint;
 import org.aspectj.lang.annotation.Around;
@@ -39,12 +40,19 @@ import org.aspectj.lang.annotation.Aspect;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.slf4j.MDC;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
+import org.springframework.boot.autoconfigure.availability.ApplicationAvailabilityAutoConfiguration;
+import org.springframework.boot.availability.ApplicationAvailability;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.LivenessState;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 
 /** Tasks and scheduled methods. Each test has its own stream and application. */
 class TasksTest extends WithServer {
@@ -225,6 +233,41 @@ class TasksTest extends WithServer {
                                         .count())
                                 .isOne();
                     }
+                });
+    }
+
+    static class Hanging {
+        final Semaphore release = new Semaphore(0);
+
+        @KeptlogTask(timeLimit = "1ms", maxDeliveries = 1)
+        Invoice render(Render task) {
+            release.acquireUninterruptibly();
+            return new Invoice(task.order(), 0);
+        }
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void livenessIsBrokenWhileAWorkerIsStuck(CapturedOutput log) {
+        var hanging = new Hanging();
+        with(hanging)
+                .withConfiguration(AutoConfigurations.of(ApplicationAvailabilityAutoConfiguration.class))
+                .withPropertyValues(
+                        "keptlog.client.worker.concurrency=1",
+                        "keptlog.client.worker.log-jobs=true",
+                        "keptlog.client.shutdown-timeout=1ms")
+                .run(context -> {
+                    ApplicationAvailability availability = context.getBean(ApplicationAvailability.class);
+                    AvailabilityChangeEvent.publish(context, LivenessState.CORRECT);
+                    JobHandle<Invoice> job = context.getBean(Jobs.class).send(new Render(1));
+                    try {
+                        await().atMost(PATIENCE).until(() -> availability.getLivenessState() == LivenessState.BROKEN);
+                    } finally {
+                        hanging.release.release();
+                    }
+                    await().atMost(PATIENCE).until(() -> availability.getLivenessState() == LivenessState.CORRECT);
+                    await().atMost(PATIENCE)
+                            .untilAsserted(() -> assertThat(log).contains(job.id() + " delivery=1 outcome=stopped"));
                 });
     }
 

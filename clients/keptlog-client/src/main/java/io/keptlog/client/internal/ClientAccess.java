@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.client.internal;
 
+import io.keptlog.client.RunningJob;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import tools.jackson.databind.node.ObjectNode;
 
 /** What the package of tasks needs of a client besides its public methods. Thread-safe. */
 public interface ClientAccess {
@@ -35,6 +37,15 @@ public interface ClientAccess {
 
     /** Runs the action when the client closes, after its workers have ended and while it can still make requests. */
     void onClose(Runnable action);
+
+    /** Whether the client has no server, and runs each job in its sender's thread. */
+    boolean isInline();
+
+    /** Returns the job that has this status. It writes its result into the status, under the monitor of that. */
+    RunningJob inlineJob(ObjectNode status);
+
+    /** @throws IllegalStateException if the client is inline */
+    void requireServer();
 
     /** @throws IllegalStateException if the client is closed */
     void requireOpen();

@@ -25,6 +25,8 @@ public record TaskRules(
         Duration backoffMax,
         @Nullable Duration minDelay,
         Predicate<Throwable> retries) {
+    /** The header with the limits that a sender has given one job. */
+    public static final String LIMITS_HEADER = "keptlog-limits";
 
     /** Returns rules that leave everything but the time limit to the queue. */
     public static TaskRules ofQueue(Duration timeLimit) {

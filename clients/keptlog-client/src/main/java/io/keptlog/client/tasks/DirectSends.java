@@ -140,7 +140,7 @@ final class DirectSends {
     /** Returns null if nothing is stored because somebody has deleted the queue. */
     private @Nullable JobAddress produce(SendRequest request) {
         PreparedJob<?> job = request.jobs().getFirst();
-        UUID id = JobIds.next(Instant.now());
+        UUID id = Objects.requireNonNullElseGet(request.id(), () -> JobIds.next(Instant.now()));
         Message message = Message.of(job.payload().json())
                 .withContentType("application/json")
                 .withId(id.toString())

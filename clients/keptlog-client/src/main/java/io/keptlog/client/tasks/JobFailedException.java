@@ -20,12 +20,17 @@ public final class JobFailedException extends KeptlogException {
     private final @Nullable String skipReason;
 
     JobFailedException(UUID id, JobState state, @Nullable String reason, @Nullable String skipReason) {
+        this(id, state, reason, skipReason, null);
+    }
+
+    JobFailedException(
+            UUID id, JobState state, @Nullable String reason, @Nullable String skipReason, @Nullable Throwable cause) {
         super(
                 "job_failed",
                 0,
                 "The job " + id + " is " + state.name().toLowerCase(Locale.ROOT) + "."
                         + (reason == null ? "" : " " + reason),
-                null);
+                cause);
         this.id = id;
         this.state = state;
         this.reason = reason;

@@ -25,9 +25,11 @@ final class JobFinder {
 
     private final RemoteQueue queue;
     private final @Nullable UnsentJobs unsent;
+    private final @Nullable InlineJobs inline;
 
-    JobFinder(RemoteQueue queue, @Nullable Outbox outbox) {
+    JobFinder(RemoteQueue queue, @Nullable Outbox outbox, @Nullable InlineJobs inline) {
         this.queue = queue;
+        this.inline = inline;
         this.unsent = outbox == null ? null : new UnsentJobs(outbox, queue);
     }
 
@@ -49,6 +51,11 @@ final class JobFinder {
     /** Asks about jobs without waiting for them, and keeps trying for this long, plus a millisecond for each job. */
     List<JsonNode> lookUp(Kind kind, List<JobAddress> jobs, Duration time) {
         jobs.forEach(JobAddress::requireId);
+        if (inline != null) {
+            return jobs.stream()
+                    .map(job -> inline.lookUp(queue.name, job, kind == Kind.CANCEL))
+                    .toList();
+        }
         Question question = queue.lookups(kind).ask(jobs);
         List<JsonNode> answers = question.await(
                 Collections.max(List.of(time, RemoteQueue.FIRST_TRY_TIME)).plusMillis(jobs.size()));
@@ -64,6 +71,9 @@ final class JobFinder {
      * @throws JobTimeoutException if one has not ended by the deadline
      */
     List<JsonNode> awaitEnds(List<JobAddress> jobs, Deadline deadline) {
+        if (inline != null) {
+            return requireEnded(statuses(jobs));
+        }
         if (unsent != null) {
             unsent.awaitSent(jobs, deadline);
         }
@@ -94,6 +104,17 @@ final class JobFinder {
         throw new IllegalStateException("A handler must not wait for a job in \"" + queue.name
                 + "\", because its own worker would stop once all its threads wait. Use a batch with a last job, or"
                 + " give that job a queue with other workers.");
+    }
+
+    /** Nothing runs an inline job later, so a wait would be in vain. */
+    private static List<JsonNode> requireEnded(List<JsonNode> jobs) {
+        JsonNode open = firstOpen(jobs);
+        if (open != null) {
+            String state = JobState.of(open).wireName();
+            throw new JobTimeoutException(
+                    "The job " + JobAddress.of(open) + " is " + state + ", and an inline client does not wait.", null);
+        }
+        return jobs;
     }
 
     private List<JsonNode> look(List<JobAddress> jobs, Deadline deadline) {
@@ -131,6 +152,9 @@ final class JobFinder {
     }
 
     private JsonNode stored(JobName name, Duration time, Predicate<IOException> mayPass) {
+        if (inline != null) {
+            throw new JobNotFoundException("The client's URL is inline, so it does not know the job " + name + ".");
+        }
         String query = "?task=" + Request.encoded(name.task()) + "&name=" + Request.encoded(name.name())
                 + (name.key() == null ? "" : "&key=" + Request.encoded(name.key()));
         try {

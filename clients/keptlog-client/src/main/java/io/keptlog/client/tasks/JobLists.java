@@ -23,6 +23,7 @@ final class JobLists {
     private final JobQueue queue;
 
     JobLists(JobQueue queue) {
+        queue.remote().client.requireServer();
         this.queue = queue;
     }
 

@@ -3,6 +3,7 @@ package io.keptlog.client.tasks;
 
 import io.keptlog.client.KeptlogException;
 import io.keptlog.client.internal.Request;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -20,16 +21,18 @@ import tools.jackson.databind.type.TypeFactory;
  * task's {@link OnQueue} says, and the calls for an admin page. Thread-safe.
  */
 public final class JobQueue {
+    private static final Duration PAUSE_MAX = Duration.ofDays(1);
+
     private final Jobs jobs;
     private final RemoteQueue remote;
     private final JobFinder finder;
     private final JobSender sender;
 
-    JobQueue(Jobs jobs, RemoteQueue remote, DirectSends direct, @Nullable Outbox outbox, @Nullable SendHook hook) {
+    JobQueue(Jobs jobs, RemoteQueue remote, DirectSends direct) {
         this.jobs = jobs;
         this.remote = remote;
-        this.finder = new JobFinder(remote, outbox);
-        this.sender = new JobSender(this, remote, direct, outbox, hook);
+        this.finder = new JobFinder(remote, jobs.outbox, jobs.inline);
+        this.sender = new JobSender(jobs, this, remote, direct);
     }
 
     public String name() {
@@ -56,7 +59,8 @@ public final class JobQueue {
      */
     public Task<Object> task(String name, Object arguments) {
         var payload = new TaskCodec.Payload(codec().encode(arguments, true).json(), null);
-        return new PreparedJob<>(name(), Names.task(name), payload, TypeFactory.unknownType(), SendOptions.none());
+        return new PreparedJob<>(
+                name(), Names.task(name), arguments, payload, TypeFactory.unknownType(), SendOptions.none());
     }
 
     /** See {@link Jobs#sendMany(List)}. */
@@ -157,7 +161,7 @@ public final class JobQueue {
         String path = schedulePath(name) + "?declared_by=runtime&task=" + Request.encoded(Names.task(task));
         try {
             var unused = remote.change("DELETE", at -> at.topicPath() + path, null);
-            return true;
+            return jobs.inline == null;
         } catch (KeptlogException e) {
             if (RemoteQueue.isNotFound(e)) {
                 return false;
@@ -211,6 +215,19 @@ public final class JobQueue {
         setPaused(true);
     }
 
+    /**
+     * Works like {@link #pause()} for a time of up to a day, for example after a provider's 429. A handler may call it with
+     * its worker's permissions. It neither lifts nor shortens another pause.
+     */
+    public void pause(Duration duration) {
+        if (!duration.isPositive() || duration.compareTo(PAUSE_MAX) > 0) {
+            throw new IllegalArgumentException("A pause must be above 0 and at most a day, not " + duration + ".");
+        }
+        Map<String, String> body = Map.of("duration", SendOptions.wireText(duration));
+        var unused = remote.change("POST", at -> at.groupPath() + "/pause", body);
+    }
+
+    /** Ends a pause of either kind. */
     public void resume() {
         setPaused(false);
     }

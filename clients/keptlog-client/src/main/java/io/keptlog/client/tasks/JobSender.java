@@ -23,17 +23,20 @@ import tools.jackson.databind.JsonNode;
 final class JobSender {
     private final JobQueue queue;
     private final RemoteQueue remote;
-    private final @Nullable SendHook hook;
+    private final @Nullable SendObserver observer;
+    private final SendRequest.Hooks hooks;
     private final DirectSends direct;
     private final @Nullable Outbox outbox;
+    private final @Nullable InlineJobs inline;
 
-    JobSender(
-            JobQueue queue, RemoteQueue remote, DirectSends direct, @Nullable Outbox outbox, @Nullable SendHook hook) {
+    JobSender(Jobs jobs, JobQueue queue, RemoteQueue remote, DirectSends direct) {
         this.queue = queue;
         this.remote = remote;
-        this.hook = hook;
+        this.observer = jobs.observer;
+        this.hooks = new SendRequest.Hooks(remote.name, jobs.hooks);
         this.direct = direct;
-        this.outbox = outbox;
+        this.outbox = jobs.outbox;
+        this.inline = jobs.inline;
     }
 
     /**
@@ -52,13 +55,13 @@ final class JobSender {
         if (jobs.isEmpty()) {
             return List.of();
         }
-        if (hook == null) {
+        if (observer == null) {
             return store(jobs, isBatch, whole, Map.of());
         }
         String first = jobs.getFirst().task();
         String task = jobs.stream().allMatch(job -> job.task().equals(first)) ? first : null;
-        var send = new SendHook.Send(remote.stream, remote.name, task, jobs.size(), new HashMap<>());
-        return hook.around(send, () -> {
+        var send = new SendObserver.Send(remote.stream, remote.name, task, jobs.size(), new HashMap<>());
+        return observer.around(send, () -> {
             send.headers().keySet().forEach(Names::header);
             return store(jobs, isBatch, whole, send.headers());
         });
@@ -68,8 +71,11 @@ final class JobSender {
             List<PreparedJob<?>> jobs, boolean isBatch, SendOptions whole, Map<String, String> headers) {
         Outbox taking = outbox != null && !staysOutside(jobs) && outbox.takes(subjectsOf(jobs)) ? outbox : null;
         List<SendRequest> requests = isBatch
-                ? List.of(SendRequest.ofBatch(jobs, whole.idempotencyKey, headers))
-                : SendRequest.of(jobs, whole.idempotencyKey, headers, /* namesGoAlone= */ taking != null);
+                ? List.of(SendRequest.ofBatch(jobs, whole.idempotencyKey, headers, hooks))
+                : SendRequest.of(jobs, whole.idempotencyKey, headers, hooks, /* namesGoAlone= */ taking != null);
+        if (inline != null) {
+            return inline.send(queue, requests);
+        }
         if (taking != null) {
             return write(taking, requests);
         }
@@ -150,6 +156,6 @@ final class JobSender {
         Map<String, String> body = Map.of("task", name.task(), "name", name.name());
         return OptionalLong.of(remote.change("POST", at -> at.groupPath() + "/jobs/cancel-waiting", body)
                 .path("count")
-                .asLong());
+                .asLong(0));
     }
 }

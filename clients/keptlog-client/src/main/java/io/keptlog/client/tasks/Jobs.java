@@ -6,6 +6,7 @@ import io.keptlog.client.Producer;
 import io.keptlog.client.SendException;
 import io.keptlog.client.internal.ClientAccess;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -30,14 +31,19 @@ public final class Jobs {
     /** An application that makes up more names of queues looks the further ones up at each use. */
     private static final int QUEUES_KEPT_MAX = 10_000;
 
+    final @Nullable SendObserver observer;
+    final List<BeforeSend> hooks;
+    /** An inline client ignores its outbox, so that jobs also run in a transaction that never commits. */
+    final @Nullable Outbox outbox;
+
+    final @Nullable InlineJobs inline;
+
     private final KeptlogClient client;
     private final ClientAccess access;
     private final String stream;
     private final String defaultQueue;
     private final TaskCodec codec;
     private final Map<String, Map<String, String>> queueOptions;
-    private final @Nullable SendHook hook;
-    private final @Nullable Outbox outbox;
     private final Map<String, JobQueue> queues = new ConcurrentHashMap<>();
     /** The queues of other streams, whose rows the outbox's relay sends too. */
     private final Map<List<String>, RemoteQueue> foreignQueues = new ConcurrentHashMap<>();
@@ -51,13 +57,18 @@ public final class Jobs {
         defaultQueue = settings.defaultQueue;
         codec = new TaskCodec(settings.jsonMapper);
         queueOptions = Map.copyOf(settings.queueOptions);
-        hook = settings.hook;
-        outbox = settings.outbox;
+        observer = settings.observer;
+        hooks = List.copyOf(settings.hooks);
+        inline = access.isInline() ? new InlineJobs(access) : null;
+        outbox = inline == null ? settings.outbox : null;
     }
 
     /**
      * Stores a job in its task's queue, and returns when the server has confirmed it. A lost reply stores no second job.
      * With an {@link Outbox}, a call inside a transaction only inserts a row, which is sent after the commit.
+     *
+     * <p>If the client {@linkplain KeptlogClient#isInline is inline}, this call runs the job, and throws what its handler
+     * throws. A checked exception becomes the cause of a {@link JobFailedException}.
      *
      * @throws IllegalArgumentException if the task cannot be written as a JSON object of up to 1 MiB
      * @throws SendException if the server refuses the job, or is away for longer than the client's retry timeout
@@ -159,7 +170,7 @@ public final class Jobs {
             return known;
         }
         var remote = new RemoteQueue(access, stream, Names.queue(name), queueOptions.getOrDefault(name, Map.of()));
-        var queue = new JobQueue(this, remote, new DirectSends(remote, this::producer), outbox, hook);
+        var queue = new JobQueue(this, remote, new DirectSends(remote, this::producer));
         return queues.size() < QUEUES_KEPT_MAX ? queues.computeIfAbsent(name, first -> queue) : queue;
     }
 
@@ -208,8 +219,8 @@ public final class Jobs {
 
     private <R> PreparedJob<R> encoded(Task<R> task, SendOptions options, boolean isRepeatable) {
         TaskType type = TaskType.of(task.getClass());
-        return new PreparedJob<>(
-                type.queueOr(defaultQueue), type.name(), codec.encode(task, isRepeatable), type.resultType(), options);
+        TaskCodec.Payload payload = codec.encode(task, isRepeatable);
+        return new PreparedJob<>(type.queueOr(defaultQueue), type.name(), task, payload, type.resultType(), options);
     }
 
     private RemoteQueue remoteQueue(String ofStream, String name) {
@@ -259,10 +270,11 @@ public final class Jobs {
         private final KeptlogClient client;
         private final ClientAccess access;
         private final Map<String, Map<String, String>> queueOptions = new HashMap<>();
+        private final List<BeforeSend> hooks = new ArrayList<>();
         private String stream = "tasks";
         private String defaultQueue = "default";
         private JsonMapper jsonMapper = JsonMapper.shared();
-        private @Nullable SendHook hook;
+        private @Nullable SendObserver observer;
         private @Nullable Outbox outbox;
 
         /** Only the client calls this constructor, and any release may change it. */
@@ -299,9 +311,15 @@ public final class Jobs {
             return this;
         }
 
+        /** Adds a hook that sees each job of any queue before it is stored. Hooks run in the order of these calls. */
+        public Builder beforeSend(BeforeSend hook) {
+            hooks.add(Objects.requireNonNull(hook, "hook"));
+            return this;
+        }
+
         /** Surrounds each send, to trace or measure it. */
-        public Builder sendHook(SendHook hook) {
-            this.hook = Objects.requireNonNull(hook, "hook");
+        public Builder sendObserver(SendObserver observer) {
+            this.observer = Objects.requireNonNull(observer, "observer");
             return this;
         }
 
@@ -314,9 +332,9 @@ public final class Jobs {
         /** Makes no request, but starts the outbox if there is one. */
         public Jobs build() {
             var jobs = new Jobs(this);
-            if (outbox != null) {
-                access.onClose(outbox::close);
-                outbox.attach(jobs::remoteQueue);
+            if (jobs.outbox != null) {
+                access.onClose(jobs.outbox::close);
+                jobs.outbox.attach(jobs::remoteQueue);
             }
             return jobs;
         }

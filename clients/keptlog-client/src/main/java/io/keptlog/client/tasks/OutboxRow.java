@@ -47,7 +47,7 @@ record OutboxRow(
 
     /** @param request has no job with a name, unless that is its only one */
     static OutboxRow of(RemoteQueue queue, SendRequest request, Instant now) {
-        UUID id = JobIds.next(now);
+        UUID id = Objects.requireNonNullElseGet(request.id(), () -> JobIds.next(now));
         String ownKey = request.idempotencyKey();
         byte[] body = request.body(now, index -> ownKey == null ? JobIds.withIndex(id, index) : null);
         PreparedJob<?> first = request.jobs().getFirst();

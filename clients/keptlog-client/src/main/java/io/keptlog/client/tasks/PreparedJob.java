@@ -3,7 +3,10 @@ package io.keptlog.client.tasks;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JavaType;
 
@@ -12,13 +15,26 @@ import tools.jackson.databind.JavaType;
  *
  * @param queue where it goes unless the send names another queue
  */
-record PreparedJob<R>(String queue, String task, TaskCodec.Payload payload, JavaType resultType, SendOptions options)
+record PreparedJob<R>(
+        String queue,
+        String task,
+        Object arguments,
+        TaskCodec.Payload payload,
+        JavaType resultType,
+        SendOptions options)
         implements Task<R> {
     /** An event's id, times and punctuation take at most so much. */
     private static final int FRAME_BYTES = 200;
 
     PreparedJob<R> with(SendOptions other) {
-        return new PreparedJob<>(queue, task, payload, resultType, other);
+        return new PreparedJob<>(queue, task, arguments, payload, resultType, other);
+    }
+
+    /** Returns the job with the headers that the hooks have given it. */
+    PreparedJob<R> after(List<BeforeSend> hooks, String sentTo, @Nullable UUID id) {
+        var job = new BeforeSend.Job(id, sentTo, task, arguments, new HashMap<>(options.headers));
+        hooks.forEach(hook -> hook.beforeSend(job));
+        return with(options.withOnlyHeaders(job.headers()));
     }
 
     @Nullable
@@ -34,6 +50,7 @@ record PreparedJob<R>(String queue, String task, TaskCodec.Payload payload, Java
                 + bytesOf(options.key)
                 + bytesOf(options.name)
                 + bytesOf(options.headers)
+                + 2 * bytesOf(options.limits.header())
                 + 2 * bytesOf(payload.members());
     }
 

@@ -101,6 +101,7 @@ final class RemoteQueue {
             return search;
         }
         client.requireOpen();
+        client.requireServer();
         var result = new CompletableFuture<Place>();
         boolean started = client.tryInBackground(() -> {
             try {
@@ -161,8 +162,11 @@ final class RemoteQueue {
                 .json());
     }
 
-    /** Makes a change that is safe to repeat. */
+    /** Makes a change that is safe to repeat. An inline client has no queue to change, and gets an empty reply. */
     JsonNode change(String method, Function<Place, String> path, @Nullable Object body) {
+        if (client.isInline()) {
+            return JsonMapper.shared().createObjectNode();
+        }
         return call(client.retryTimeout(), (at, timeout) -> {
             Request request = Request.of(method, path.apply(at), timeout);
             return client.send(body == null ? request : request.withJson(body)).json();

@@ -84,6 +84,21 @@ public final class Schedule {
         return new Schedule(members, ofJobs.withExpires(time));
     }
 
+    /** See {@link SendOptions#withMaxDeliveries}. */
+    public Schedule withMaxDeliveries(int tries) {
+        return new Schedule(members, ofJobs.withMaxDeliveries(tries));
+    }
+
+    /** See {@link SendOptions#withBackoff}. */
+    public Schedule withBackoff(Duration first) {
+        return new Schedule(members, ofJobs.withBackoff(first));
+    }
+
+    /** See {@link SendOptions#withTimeLimit}. */
+    public Schedule withTimeLimit(Duration limit) {
+        return new Schedule(members, ofJobs.withTimeLimit(limit));
+    }
+
     private Schedule with(String member, Object value) {
         Map<String, Object> more = new LinkedHashMap<>(members);
         more.put(member, value);
@@ -95,7 +110,7 @@ public final class Schedule {
         Map<String, Object> all = new LinkedHashMap<>(members);
         all.put("task", task);
         all.put("payload", new String(payload.json(), UTF_8));
-        Map<String, String> headers = new TreeMap<>(ofJobs.headers);
+        Map<String, String> headers = new TreeMap<>(ofJobs.wireHeaders());
         if (payload.members() != null) {
             headers.put(TaskCodec.MEMBERS_HEADER, payload.members());
         }

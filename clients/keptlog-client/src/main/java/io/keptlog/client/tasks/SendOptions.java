@@ -3,9 +3,13 @@ package io.keptlog.client.tasks;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.keptlog.client.internal.TaskRules;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -45,6 +49,7 @@ public final class SendOptions {
     @Nullable
     String idempotencyKey;
 
+    JobLimits limits = JobLimits.NONE;
     boolean isOutsideTransaction;
     /** They are sorted, so that their order does not matter for a repeat. */
     SortedMap<String, String> headers = Collections.emptySortedMap();
@@ -89,6 +94,21 @@ public final class SendOptions {
     /** See {@link #withHeader}. */
     public static SendOptions header(String name, String value) {
         return NONE.withHeader(name, value);
+    }
+
+    /** See {@link #withMaxDeliveries}. */
+    public static SendOptions maxDeliveries(int tries) {
+        return NONE.withMaxDeliveries(tries);
+    }
+
+    /** See {@link #withBackoff}. */
+    public static SendOptions backoff(Duration first) {
+        return NONE.withBackoff(first);
+    }
+
+    /** See {@link #withTimeLimit}. */
+    public static SendOptions timeLimit(Duration limit) {
+        return NONE.withTimeLimit(limit);
     }
 
     /** See {@link #withIdempotencyKey}. */
@@ -163,8 +183,45 @@ public final class SendOptions {
     public SendOptions withHeader(String name, String value) {
         return with(copy -> {
             copy.headers = new TreeMap<>(headers);
-            copy.headers.put(withinLimit(Names.header(name), "A header's name"), withinLimit(value, "A header"));
+            copy.putHeader(name, value);
         });
+    }
+
+    SendOptions withOnlyHeaders(Map<String, String> all) {
+        return with(copy -> {
+            copy.headers = new TreeMap<>();
+            all.forEach(copy::putHeader);
+        });
+    }
+
+    private void putHeader(String header, String value) {
+        Objects.requireNonNull(value, () -> "The header " + header + " must not be null.");
+        headers.put(withinLimit(Names.header(header), "A header's name"), withinLimit(value, "A header"));
+    }
+
+    /** Replaces the task's {@linkplain TaskOptions#maxDeliveries number of tries}. The queue's limit still holds. */
+    public SendOptions withMaxDeliveries(int tries) {
+        if (tries < 1) {
+            throw new IllegalArgumentException("A job's maxDeliveries must be at least 1, not " + tries + ".");
+        }
+        return with(copy -> copy.limits = new JobLimits(tries, null, null).orElse(limits));
+    }
+
+    /** Replaces the task's {@linkplain TaskOptions#backoff pause after the first failure}. It can be up to 30 days. */
+    public SendOptions withBackoff(Duration first) {
+        if (first.isNegative() || first.compareTo(JobLimits.BACKOFF_MAX) > 0) {
+            throw new IllegalArgumentException("A job's backoff must be from 0 to 30 days, not " + first + ".");
+        }
+        return with(copy -> copy.limits = new JobLimits(null, first, null).orElse(limits));
+    }
+
+    /** Replaces the task's {@linkplain TaskOptions#timeLimit limit for one try}. */
+    public SendOptions withTimeLimit(Duration limit) {
+        if (!limit.isPositive()) {
+            throw new IllegalArgumentException("A job's timeLimit must be above 0, not " + limit + ".");
+        }
+        Duration finite = Collections.min(List.of(limit, JobLimits.TIME_LIMIT_MAX));
+        return with(copy -> copy.limits = new JobLimits(null, null, finite).orElse(limits));
     }
 
     /** For an hour, or for the queue's {@code idempotency_window}, a repeat with this key returns the first job. */
@@ -191,8 +248,20 @@ public final class SendOptions {
             }
             copy.headers = new TreeMap<>(common.headers);
             copy.headers.putAll(headers);
+            copy.limits = limits.orElse(common.limits);
             copy.isOutsideTransaction |= common.isOutsideTransaction;
         });
+    }
+
+    /** Returns the user's headers, and that of the limits. */
+    Map<String, String> wireHeaders() {
+        String header = limits.header();
+        if (header == null) {
+            return headers;
+        }
+        Map<String, String> all = new TreeMap<>(headers);
+        all.put(TaskRules.LIMITS_HEADER, header);
+        return all;
     }
 
     @SuppressWarnings("ReferenceEquality")
@@ -219,12 +288,17 @@ public final class SendOptions {
         copy.idempotencyKey = idempotencyKey;
         copy.isOutsideTransaction = isOutsideTransaction;
         copy.headers = headers;
+        copy.limits = limits;
         change.accept(copy);
         return copy;
     }
 
     /** The server takes whole milliseconds. A duration is rounded up, so that no job runs or expires early. */
+    static long wireMillis(Duration time) {
+        return time.plusNanos(999_999).toMillis();
+    }
+
     static String wireText(Duration time) {
-        return time.plusNanos(999_999).toMillis() + "ms";
+        return wireMillis(time) + "ms";
     }
 }

@@ -23,10 +23,15 @@ import tools.jackson.databind.json.JsonMapper;
  *
  * @param isBatch whether the last of the jobs waits for the others
  * @param idempotencyKey the header for the key that the user has given, or null if there is none
- * @param headers those of the {@link SendHook}
+ * @param headers those of the {@link SendObserver}
+ * @param id that of the first job, from which those of the others follow. It is null until somebody needs to know it
  */
 record SendRequest(
-        List<PreparedJob<?>> jobs, boolean isBatch, @Nullable String idempotencyKey, Map<String, String> headers) {
+        List<PreparedJob<?>> jobs,
+        boolean isBatch,
+        @Nullable String idempotencyKey,
+        Map<String, String> headers,
+        @Nullable UUID id) {
     static final String CONTENT_TYPE = "application/vnd.keptlog.events+json";
 
     private static final int JOBS_MAX = 5_000;
@@ -36,8 +41,21 @@ record SendRequest(
     /** The size of a trace's headers is rounded up to this, so that a repeat in another trace has the same parts. */
     private static final int TRACE_STEP_BYTES = 256;
 
+    /** The hooks of a send to this queue. */
+    record Hooks(String queue, List<BeforeSend> all) {
+        /** A repeat under the user's key must have the same bytes, so it can have no new id. */
+        private @Nullable UUID newId(@Nullable String idempotencyKey) {
+            return all.isEmpty() || idempotencyKey != null ? null : JobIds.next(Instant.now());
+        }
+
+        private PreparedJob<?> run(PreparedJob<?> job, @Nullable UUID first, int index) {
+            return all.isEmpty() ? job : job.after(all, queue, first == null ? null : JobIds.withIndex(first, index));
+        }
+    }
+
     /** @param key the user's key for the whole batch */
-    static SendRequest ofBatch(List<PreparedJob<?>> jobs, @Nullable String key, Map<String, String> headers) {
+    static SendRequest ofBatch(
+            List<PreparedJob<?>> jobs, @Nullable String key, Map<String, String> headers, Hooks hooks) {
         if (jobs.size() > BATCH_MAX_JOBS + 1) {
             throw new IllegalArgumentException("A batch can have at most 10,000 jobs besides its last job.");
         }
@@ -47,35 +65,44 @@ record SendRequest(
         if (jobs.getLast().options().expires != null) {
             throw new IllegalArgumentException("The last job of a batch cannot expire.");
         }
-        return new SendRequest(jobs, true, key == null ? null : header(":batch:" + key), headers);
+        UUID id = hooks.newId(key);
+        List<PreparedJob<?>> all = new ArrayList<>(jobs.size());
+        jobs.forEach(job -> all.add(hooks.run(job, id, all.size())));
+        return new SendRequest(all, true, key == null ? null : header(":batch:" + key), headers, id);
     }
 
     /**
      * Divides jobs into requests, in their order. A job with an idempotency key of its own has a request to itself.
+     * A job's id depends on its request, so its hooks run when it has joined one.
      *
      * @param key the user's key for all the jobs
      * @param namesGoAlone whether a job with a name has a request to itself too
      */
     static List<SendRequest> of(
-            List<PreparedJob<?>> jobs, @Nullable String key, Map<String, String> headers, boolean namesGoAlone) {
-        int hookBytes = Math.ceilDiv(PreparedJob.bytesOf(headers), TRACE_STEP_BYTES) * TRACE_STEP_BYTES;
+            List<PreparedJob<?>> jobs,
+            @Nullable String key,
+            Map<String, String> headers,
+            Hooks hooks,
+            boolean namesGoAlone) {
+        int traceBytes = Math.ceilDiv(PreparedJob.bytesOf(headers), TRACE_STEP_BYTES) * TRACE_STEP_BYTES;
         List<SendRequest> requests = new ArrayList<>();
-        for (int from = 0, to; from < jobs.size(); from = to) {
-            PreparedJob<?> first = jobs.get(from);
-            to = from + 1;
-            if (to < jobs.size() && !goesAlone(first, namesGoAlone)) {
-                long bytes = (long) first.bytes() + hookBytes;
-                while (to < jobs.size()
-                        && to - from < JOBS_MAX
-                        && !goesAlone(jobs.get(to), namesGoAlone)
-                        && (bytes += jobs.get(to).bytes() + hookBytes) <= BODY_MAX_BYTES) {
-                    to++;
-                }
-            }
+        for (int next = 0; next < jobs.size(); ) {
+            PreparedJob<?> first = jobs.get(next);
             String own = first.options().idempotencyKey;
             String prefix = requests.isEmpty() ? ":batch:" : ":batch-" + requests.size() + ":";
             String whole = own != null ? first.task() + ":" + own : key != null ? prefix + key : null;
-            requests.add(new SendRequest(jobs.subList(from, to), false, whole == null ? null : header(whole), headers));
+            UUID id = hooks.newId(whole);
+            List<PreparedJob<?>> part = new ArrayList<>();
+            long bytes = 0;
+            do {
+                part.add(hooks.run(jobs.get(next++), id, part.size()));
+                bytes += part.getLast().bytes() + traceBytes;
+            } while (next < jobs.size()
+                    && part.size() < JOBS_MAX
+                    && !goesAlone(first, namesGoAlone)
+                    && !goesAlone(jobs.get(next), namesGoAlone)
+                    && bytes + jobs.get(next).bytes() + traceBytes <= BODY_MAX_BYTES);
+            requests.add(new SendRequest(part, false, whole == null ? null : header(whole), headers, id));
         }
         return requests;
     }
@@ -97,9 +124,15 @@ record SendRequest(
         return text.toString();
     }
 
+    /** Returns the id of the job with this index, or null if the server is to make it. */
+    @Nullable
+    UUID idOf(int index) {
+        return id == null ? null : JobIds.withIndex(id, index);
+    }
+
     /** Returns the body for a request that is sent now. Its delays count by the server's clock. */
     byte[] body() {
-        return body(null, index -> null);
+        return body(null, this::idOf);
     }
 
     /**
@@ -148,7 +181,7 @@ record SendRequest(
     /** Returns all headers of one of the jobs, except that of its task. */
     Map<String, String> headersOf(PreparedJob<?> job) {
         Map<String, String> all = new TreeMap<>(headers);
-        all.putAll(job.options().headers);
+        all.putAll(job.options().wireHeaders());
         if (job.payload().members() != null) {
             all.put(TaskCodec.MEMBERS_HEADER, job.payload().members());
         }

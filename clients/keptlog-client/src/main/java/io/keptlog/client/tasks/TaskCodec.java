@@ -50,7 +50,7 @@ final class TaskCodec {
 
         private final boolean isObject;
 
-        private UnfitJobException(String message, boolean isObject, @Nullable Throwable cause) {
+        UnfitJobException(String message, boolean isObject, @Nullable Throwable cause) {
             super(message, cause);
             this.isObject = isObject;
         }

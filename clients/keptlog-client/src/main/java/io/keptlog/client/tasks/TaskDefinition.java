@@ -4,6 +4,7 @@ package io.keptlog.client.tasks;
 import io.keptlog.client.Event;
 import io.keptlog.client.RejectException;
 import io.keptlog.client.UnknownEventException;
+import io.keptlog.client.internal.TaskRules;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,13 @@ record TaskDefinition<T>(
 
     /** The worker calls this method for each try, and once more with a reason in the job if that has failed for good. */
     void deliver(TaskJob job, List<TaskHook> hooks) throws Exception {
+        JobMdc.around(job, () -> {
+            decodeAndCall(job, hooks);
+            return null;
+        });
+    }
+
+    private void decodeAndCall(TaskJob job, List<TaskHook> hooks) throws Exception {
         Event event = job.event();
         TaskAction<T> onDead = job.reason() == null ? null : options.onDead;
         TaskCodec.Decoded<T> decoded;
@@ -28,6 +36,10 @@ record TaskDefinition<T>(
             decoded = job.queue()
                     .codec()
                     .decode(type, event.payload(), event.header(TaskCodec.MEMBERS_HEADER), options.ignores);
+            if (JobLimits.of(event) == null) {
+                throw new TaskCodec.UnfitJobException(
+                        "The job's header " + TaskRules.LIMITS_HEADER + " cannot be read.", true, null);
+            }
         } catch (TaskCodec.UnfitJobException e) {
             if (onDead != null && (!e.isObject() || UnknownEventException.isOverdue(event))) {
                 // The job becomes a dead letter without its hook, for which there is no task.

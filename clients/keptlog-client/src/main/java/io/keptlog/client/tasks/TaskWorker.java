@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -85,6 +86,18 @@ public final class TaskWorker implements AutoCloseable {
         return problems;
     }
 
+    /**
+     * Whether only a restart would let the worker run jobs again, which is the question of a liveness probe. That is so if a
+     * queue's worker {@linkplain Worker#isStuck is stuck}, or if the server has refused one for good. An outage, a pause and
+     * a long handler within its time limit do not count. It makes no request.
+     */
+    public boolean isStuck() {
+        return queues.stream().anyMatch(one -> {
+            Worker worker = one.worker();
+            return one.ended.isCompletedExceptionally() || (worker != null && worker.isStuck());
+        });
+    }
+
     /** False once the worker was stopped, or has stopped because the server refuses it. */
     public boolean isRunning() {
         return isRunning;
@@ -133,13 +146,14 @@ public final class TaskWorker implements AutoCloseable {
 
         private final Jobs jobs;
         private final List<TaskDefinition<?>> tasks = new ArrayList<>();
-        private final List<TaskHook> hooks = new ArrayList<>();
+        private final List<TaskHook> hooks = new CopyOnWriteArrayList<>();
         // These three have the names of queues as keys.
         private final Map<String, Map<String, Map<String, Object>>> schedules = new HashMap<>();
         private final Map<String, Map<String, String>> options = new HashMap<>();
         private final Map<String, Integer> concurrencies = new HashMap<>();
 
         private int concurrency = 8;
+        private boolean logsJobs;
         private @Nullable Set<String> only;
         private UnaryOperator<Worker.Builder> settings = UnaryOperator.identity();
         private Function<String, WorkerListener> listeners = QueueListener::logging;
@@ -231,6 +245,9 @@ public final class TaskWorker implements AutoCloseable {
                         "The queue \"" + task.queue() + "\" already has a task named \"" + task.name() + "\".");
             }
             tasks.add(task);
+            if (jobs.inline != null) {
+                jobs.inline.define(task, hooks);
+            }
             return this;
         }
 
@@ -306,6 +323,12 @@ public final class TaskWorker implements AutoCloseable {
             return this;
         }
 
+        /** Whether to log one line at the end of each try, with the job's id, its outcome and its duration. The default is false. */
+        public Builder logJobs(boolean enabled) {
+            logsJobs = enabled;
+            return this;
+        }
+
         /** Gives each queue a listener, by its name. The default logs with the queue, the task and the job's id. */
         public Builder listener(Function<String, WorkerListener> ofQueue) {
             listeners = Objects.requireNonNull(ofQueue);
@@ -313,7 +336,8 @@ public final class TaskWorker implements AutoCloseable {
         }
 
         /**
-         * Starts the worker and returns at once, also if the server is away.
+         * Starts the worker and returns at once, also if the server is away. The worker of an inline client has no queues
+         * and no threads, because each send runs its own job.
          *
          * @throws IllegalStateException if there is no task, or a queue without tasks could not tell two of the others apart
          */
@@ -338,6 +362,7 @@ public final class TaskWorker implements AutoCloseable {
         private TaskWorker start(List<WorkedQueue> chosen) {
             UnaryOperator<Worker.Builder> common = settings;
             var worker = new TaskWorker(chosen.stream()
+                    .filter(worked -> jobs.inline == null)
                     .map(worked -> {
                         int handlers = concurrencies.getOrDefault(worked.queue.name(), concurrency);
                         return new QueueWorker(worked, one -> common.apply(one).concurrency(handlers));
@@ -358,7 +383,9 @@ public final class TaskWorker implements AutoCloseable {
          * @throws KeptlogException if the server is away or refuses the worker
          */
         public void drain(Drain... also) {
-            new Drainer(jobs, workedQueues(), settings).drain(Set.copyOf(List.of(also)));
+            if (jobs.inline == null) {
+                new Drainer(jobs, workedQueues(), settings).drain(Set.copyOf(List.of(also)));
+            }
         }
 
         private Set<String> queueNames() {
@@ -389,6 +416,7 @@ public final class TaskWorker implements AutoCloseable {
                     Map.copyOf(schedules.getOrDefault(name, Map.of())),
                     all,
                     List.copyOf(hooks),
+                    logsJobs,
                     scope);
             return new WorkedQueue(jobs, name, code, new QueueListener(listeners.apply(name)));
         }

@@ -48,6 +48,7 @@ final class WorkedQueue {
             Map<String, Map<String, Object>> schedules,
             Map<String, String> options,
             List<TaskHook> hooks,
+            boolean logsJobs,
             CurrentJob scope) {}
 
     /** @param queueLimit the queue's {@code max_deliveries}, or 0 if it has none */
@@ -163,6 +164,7 @@ final class WorkedQueue {
                 .createGroup(false)
                 .listener(listener)
                 .taskRules(this::rulesOf)
+                .logJobs(code.logsJobs ? queue.name() : null)
                 .afterFailures(last -> {
                     // Newer code may know the task, and must then decide.
                     TaskDefinition<?> task = find(last.task());
@@ -173,7 +175,9 @@ final class WorkedQueue {
     private TaskRules rulesOf(Event event) {
         Rules now = rules;
         TaskDefinition<?> task = find(event.task());
-        return task == null ? now.ofOthers : now.byTask.getOrDefault(task.name(), now.ofOthers);
+        TaskRules ofTask = task == null ? now.ofOthers : now.byTask.getOrDefault(task.name(), now.ofOthers);
+        JobLimits own = JobLimits.of(event);
+        return own == null ? ofTask : own.applyTo(ofTask);
     }
 
     private @Nullable TaskDefinition<?> find(@Nullable String name) {
