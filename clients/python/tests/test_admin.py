@@ -5,6 +5,7 @@ import json
 import logging
 import os
 import threading
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from support import PATIENCE, eventually, in_state, working
@@ -180,3 +181,31 @@ def test_a_schedule_refuses_options_that_it_cannot_use(options):
 
     with pytest.raises(ValueError, match=f"cannot use the option {next(iter(options))}.*set_schedule"):
         task.with_options(**options).schedule("nightly", cron="@daily")
+
+
+def test_each_task_has_its_figures(keptlog_server, admin, app):
+    ocr = app.task(name="ocr")(lambda n: 1 / n)
+    app.send_many(ocr.prepare(n) for n in range(4))
+    keptlog_server.drain(app)
+
+    counts = eventually(lambda: (now := admin.counts()).tasks["ocr"].done == 3 and now)
+    figures = counts.tasks["ocr"]
+    assert (figures.failed, figures.died, figures.failure_share, figures.per_second > 0) == (1, 1, 0.25, True)
+    assert figures.wait.median <= figures.wait.p95 and figures.run.median <= figures.run.p95
+    assert (counts.tasks["idle"], list(counts.tasks)) == (keptlog.TaskCounts(done=0, wait=None), ["ocr"])
+
+
+def test_a_pause_for_a_time_ends_by_itself_and_lifts_no_other(admin, app):
+    job = app.task(name="t")(lambda: "ran").send()
+    admin.pause(duration=0)
+    assert not admin.counts().paused
+    admin.pause(duration="1h")
+    asyncio.run(admin.pause_async(0.001))
+    counts = admin.counts()
+    assert counts.paused and counts.paused_until - datetime.now(UTC) > timedelta(minutes=30)
+
+    admin.resume()
+    admin.pause(duration="300ms")
+    with working(app):
+        assert job.result(PATIENCE) == "ran"
+    assert (admin.counts().paused, admin.counts().paused_until) == (False, None)

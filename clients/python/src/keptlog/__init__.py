@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Background tasks on Keptlog. A task is a named function, and a job is one call of it."""
 
-from ._admin import Counts, WorkerStatus
+from ._admin import WorkerStatus
 from ._batch import Batch, PreparedJob, SentJobs
 from ._before_send import OutgoingJob
 from ._client import Client
+from ._counts import Counts, TaskCounts, Timing
 from ._durations import Duration
 from ._errors import (
     Interrupted,
@@ -59,7 +60,9 @@ __all__ = [
     "SentJobs",
     "Snooze",
     "Task",
+    "TaskCounts",
     "TaskOptions",
+    "Timing",
     "WorkerStatus",
     "current_job",
     "inline",

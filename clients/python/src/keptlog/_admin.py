@@ -21,23 +21,6 @@ _NAMED_JOBS_MAX = 1_000
 
 
 @dataclass(frozen=True)
-class Counts:
-    """The number of a queue's jobs in each state. `done` and `skipped` count since the queue's last reset or purge."""
-
-    scheduled: int
-    ready: int
-    held: int
-    running: int
-    retrying: int
-    dead: int
-    done: int
-    skipped: int
-    paused: bool
-    complete: bool
-    """False if a partition could not be counted."""
-
-
-@dataclass(frozen=True)
 class WorkerStatus:
     """A worker that has asked for jobs in the last 90 s."""
 
@@ -104,12 +87,6 @@ class JobList:
             yield read(state)
             while cursor:
                 yield read(state)
-
-
-def counts(remote: RemoteQueue) -> Steps[Counts]:
-    group = yield from remote.of_group("GET", "")
-    same = {name: group[name] for name in ("scheduled", "ready", "held", "retrying", "dead", "paused", "complete")}
-    return Counts(running=group["claimed"], done=group["balance"]["done"], skipped=group["balance"]["skipped"], **same)
 
 
 def workers(remote: RemoteQueue) -> Steps[list[WorkerStatus]]:

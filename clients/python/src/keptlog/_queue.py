@@ -11,10 +11,11 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Se
 from typing import Any, ClassVar, Protocol, Unpack, overload
 
 from . import _admin, _batch, _registry
-from ._admin import Counts, JobFilters, JobList, WorkerStatus
+from ._admin import JobFilters, JobList, WorkerStatus
 from ._batch import PreparedJob, SentJobs
 from ._before_send import SendHook, check_hook
 from ._client import INLINE, Client, variable
+from ._counts import Counts, counts
 from ._durations import Duration
 from ._job import Job
 from ._latest import Latest
@@ -234,11 +235,11 @@ class Queue:
         return JobList(self._remote(), state, task, key, limit)
 
     def counts(self) -> Counts:
-        """Returns the number of jobs in each state."""
-        return run(_admin.counts(self._remote()))
+        """Returns the number of jobs in each state, and the figures of each task."""
+        return run(counts(self._remote()))
 
     async def counts_async(self) -> Counts:
-        return await run_async(_admin.counts(self._remote()))
+        return await run_async(counts(self._remote()))
 
     def workers(self) -> list[WorkerStatus]:
         """Returns the queue's workers in all programs, the busiest first."""
