@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,7 +52,7 @@ final class TaskCounter {
         if (events.isEmpty() || shared.listener.equals(TaskEvent.Listener.NONE)) {
             return;
         }
-        var counted = new ArrayList<TaskEvent>();
+        var counted = new ArrayList<TaskEvent>(events.size());
         var unknown = new ArrayList<Event>();
         var measure = new Measure(group.options().delayMillis(), step.now, counted);
         TaskCache.Cursor cache = cursor();
@@ -79,7 +80,7 @@ final class TaskCounter {
         try {
             environment.actions().get().read(partition.log(), offsets, (message, offset) -> {
                 cache.remember(offset, message);
-                found.put(offset, cache.find(offset));
+                Optional.ofNullable(cache.find(offset)).ifPresent(job -> found.put(offset, job));
             });
         } catch (KeptlogException e) {
             LOG.debug("Jobs are not counted, because their tasks cannot be read: {}: {}", partition, e.reason());

@@ -41,6 +41,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.OffsetStore;
 import io.keptlog.storage.file.DataDirectory;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Optional;
@@ -138,12 +139,10 @@ class GroupsConfiguration {
 
     @Bean
     TaskRegistry taskRegistry(
-            Catalog catalog, MeterRegistry registry, InstantSource clock, KeptlogProperties properties) {
-        return new TaskRegistry(
-                catalog::state,
-                (stream, topic, group, task) -> new TaskMeters(registry, stream, topic, group, task),
-                clock,
-                properties.heap().heapBytes());
+            Catalog catalog, Optional<PrometheusRegistry> export, InstantSource clock, KeptlogProperties properties) {
+        var tasks = new TaskRegistry(catalog::state, clock, properties.heap().heapBytes());
+        export.ifPresent(registry -> registry.register(new TaskMeters(tasks::totals)));
+        return tasks;
     }
 
     @Bean

@@ -2,6 +2,7 @@
 package io.keptlog.metrics;
 
 import io.keptlog.domain.Usage;
+import io.keptlog.domain.claims.TaskTotals;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import java.time.Duration;
@@ -10,15 +11,12 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
-import java.util.stream.LongStream;
 
 /** A histogram of the durations of jobs for each group, from its first finished job on. Thread-safe. */
 public final class JobDurations {
     private static final int GROUPS_MAX = 1_000;
-    static final Duration[] BUCKETS = LongStream.of(
-                    10, 30, 100, 300, 1_000, 3_000, 10_000, 30_000, 120_000, 600_000, 3_600_000)
-            .mapToObj(Duration::ofMillis)
-            .toArray(Duration[]::new);
+    private static final Duration[] BUCKETS =
+            TaskTotals.BOUNDS_MILLIS.stream().mapToObj(Duration::ofMillis).toArray(Duration[]::new);
 
     private record Group(String stream, String topic, String name) {}
 

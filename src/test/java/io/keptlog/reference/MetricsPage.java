@@ -12,6 +12,7 @@ import io.keptlog.domain.Durability.AtRisk;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.SnsCounts;
 import io.keptlog.domain.Usage;
+import io.keptlog.domain.claims.TaskTotals;
 import io.keptlog.metrics.ArchiveMeters;
 import io.keptlog.metrics.AtRiskGauges;
 import io.keptlog.metrics.AttentionGauge;
@@ -23,6 +24,7 @@ import io.keptlog.metrics.LogMeters;
 import io.keptlog.metrics.ServiceMeters;
 import io.keptlog.metrics.StallMeters;
 import io.keptlog.metrics.StoreMeters;
+import io.keptlog.metrics.TaskMeters;
 import io.keptlog.metrics.UsageMeters;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
@@ -60,7 +62,8 @@ final class MetricsPage {
                 These are counted every 5 s and appear with their topic, group or consumer. Their labels are names, and either `group` or
                 `consumer` is empty. They cover the 1,000 largest topics and 1,000 groups and consumers: the topics take turns, each first with its
                 groups that claim and then with whoever is furthest behind. In a cluster, each broker counts the partitions that it owns, so take
-                the `sum` of counts and the `max` of ages, flags and workers.
+                the `sum` of counts and the `max` of ages, flags and workers. Tasks are counted at once, and have
+                [limits of their own](groups.md#the-figures-of-tasks).
                 """);
         table(page, scrape(registry -> {
             var usage = new UsageMeters(registry);
@@ -69,6 +72,9 @@ final class MetricsPage {
                     new SnsCounts.OfTopic("1", "1", new SnsCounts(0, 0, 0, 0, Map.of("1", SnsCounts.Copies.NONE)))));
             new AttentionGauge(registry).show(List.of(), Samples.of(Usage.class));
             new JobDurations(registry).record("1", "1", "1", 1);
+            var none = new TaskTotals.Times(TaskTotals.newBuckets(), 0);
+            registry.getPrometheusRegistry()
+                    .register(new TaskMeters(() -> List.of(new TaskTotals("1", "1", "1", "1", 0, 0, 0, none, none))));
         }));
         page.heading(2, "The archive")
                 .paragraph(

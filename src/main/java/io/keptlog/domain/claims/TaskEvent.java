@@ -30,16 +30,4 @@ public record TaskEvent(String task, Kind kind, long offset, long millis, String
 
         void count(TopicEntry topic, GroupEntry group, int partitionId, List<TaskEvent> events);
     }
-
-    /** The exported metrics of one task. Thread-safe. */
-    public interface Meters {
-        void count(TaskEvent event);
-
-        void remove();
-    }
-
-    public interface Exporter {
-        /** @param task empty for the tasks beyond a queue's limit */
-        Meters register(String stream, String topic, String group, String task);
-    }
 }

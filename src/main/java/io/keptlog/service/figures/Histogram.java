@@ -4,7 +4,7 @@ package io.keptlog.service.figures;
 import java.util.Arrays;
 
 /**
- * Counts durations in four buckets for each doubling, so that a percentile is within 12 % of the truth. It takes less
+ * Counts durations in four buckets for each doubling, so that a percentile is within an eighth of the truth. It takes less
  * than 1 KB. Brokers send it to each other as JSON, so the buckets must not change.
  */
 record Histogram(long[] buckets) {

@@ -19,7 +19,7 @@ final class LastHour<T> {
     private final Supplier<T> empty;
     private final NavigableMap<Long, T> steps = new TreeMap<>();
 
-    private long currentNumber;
+    private long currentFromMillis;
     private @Nullable T current;
 
     LastHour(long stepMillis, Supplier<T> empty) {
@@ -29,11 +29,11 @@ final class LastHour<T> {
 
     /** Returns the value of the present step. */
     T at(long nowMillis) {
-        long number = nowMillis / stepMillis;
-        if (current == null || number != currentNumber) {
+        if (current == null || nowMillis < currentFromMillis || nowMillis >= currentFromMillis + stepMillis) {
+            long number = nowMillis / stepMillis;
             // This also drops the steps that lie in the future because the clock was set back.
             steps.keySet().retainAll(upTo(nowMillis).keySet());
-            currentNumber = number;
+            currentFromMillis = number * stepMillis;
             current = steps.computeIfAbsent(number, absent -> empty.get());
         }
         return current;

@@ -36,14 +36,11 @@ final class QueueTally {
 
     final Id id;
     final Map<String, TaskTally> tasks = new ConcurrentHashMap<>();
-    /** The labels of the tasks' meters. */
-    Names names;
     /** When the queue was last refused a place for a task. It is 0 if that has never happened. */
     volatile long fullAtMillis;
 
-    QueueTally(Id id, Names names) {
+    QueueTally(Id id) {
         this.id = id;
-        this.names = names;
     }
 
     /** Returns how many of the server's places the queue takes. The sum of its other tasks takes none. */

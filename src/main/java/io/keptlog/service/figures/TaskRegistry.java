@@ -7,6 +7,7 @@ import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.TaskEvent;
+import io.keptlog.domain.claims.TaskTotals;
 import io.keptlog.service.figures.QueueTally.Id;
 import io.keptlog.service.figures.QueueTally.Names;
 import java.time.InstantSource;
@@ -38,29 +39,21 @@ public final class TaskRegistry implements TaskEvent.Listener {
     private static final long FULL_MILLIS = 10_000;
 
     private final Supplier<CatalogState> catalog;
-    private final TaskEvent.Exporter exporter;
     private final InstantSource clock;
     private final int tasksMax;
     private final Map<Id, QueueTally> queues = new ConcurrentHashMap<>();
 
     private record Place(QueueTally queue, String task, long usedAtMillis) {}
 
-    public TaskRegistry(
-            Supplier<CatalogState> catalog, TaskEvent.Exporter exporter, InstantSource clock, long heapBytes) {
+    public TaskRegistry(Supplier<CatalogState> catalog, InstantSource clock, long heapBytes) {
         this.catalog = catalog;
-        this.exporter = exporter;
         this.clock = clock;
         this.tasksMax = Math.clamp(heapBytes / HEAP_BYTES_PER_TASK, TASKS_MIN, TASKS_MAX);
     }
 
     @Override
     public void count(TopicEntry topic, GroupEntry group, int partitionId, List<TaskEvent> events) {
-        var id = Id.of(topic, group);
-        QueueTally known = queues.get(id);
-        QueueTally queue = known != null ? known : addQueue(id);
-        if (queue == null) {
-            return;
-        }
+        QueueTally queue = queues.computeIfAbsent(Id.of(topic, group), QueueTally::new);
         synchronized (queue) {
             long nowMillis = clock.millis();
             for (TaskEvent event : events) {
@@ -82,13 +75,6 @@ public final class TaskRegistry implements TaskEvent.Listener {
         return queues.get(id);
     }
 
-    private synchronized @Nullable QueueTally addQueue(Id id) {
-        // A deleted group may have had the same names, so its meters must go first.
-        cleanUp();
-        Names names = id.namesIn(catalog.get());
-        return names == null ? null : queues.computeIfAbsent(id, absent -> new QueueTally(id, names));
-    }
-
     /** Returns where the task is counted, or null if its queue has been removed or has no place at all. */
     private synchronized @Nullable TaskTally addTask(QueueTally queue, String task, long nowMillis) {
         if (!queue.equals(queues.get(queue.id))) {
@@ -99,9 +85,7 @@ public final class TaskRegistry implements TaskEvent.Listener {
             queue.fullAtMillis = nowMillis;
         }
         return hasPlace || queue.places() > 0
-                ? queue.tasks.computeIfAbsent(
-                        hasPlace ? task : QueueTally.OTHERS,
-                        name -> new TaskTally(register(queue.names, name), nowMillis))
+                ? queue.tasks.computeIfAbsent(hasPlace ? task : QueueTally.OTHERS, name -> new TaskTally(nowMillis))
                 : null;
     }
 
@@ -114,12 +98,9 @@ public final class TaskRegistry implements TaskEvent.Listener {
                 .filter(place -> nowMillis - place.usedAtMillis >= LastHour.MILLIS)
                 .or(() -> isFull ? Optional.empty() : longestIdle(largestRival(queue).stream()));
         given.ifPresent(place -> {
-            TaskTally gone = place.queue.tasks.remove(place.task);
-            if (gone != null) {
-                gone.meters.remove();
-            }
+            place.queue.tasks.remove(place.task);
             if (place.queue.places() == 0 && !place.queue.equals(queue)) {
-                remove(place.queue);
+                queues.remove(place.queue.id);
             }
         });
         return given.isPresent();
@@ -155,30 +136,25 @@ public final class TaskRegistry implements TaskEvent.Listener {
         return List.of(path.subList(0, 1), path.subList(0, 2), path);
     }
 
-    /** Forgets the deleted groups and those that have found no place, and gives the meters of renamed ones their new labels. */
-    public synchronized void cleanUp() {
+    /** Forgets the deleted groups, and those that have found no place. */
+    synchronized void cleanUp() {
         CatalogState state = catalog.get();
-        var renamed = new ArrayList<QueueTally>();
+        queues.values()
+                .removeIf(queue -> queue.id.namesIn(state) == null || (queue.places() == 0 && queue.fullAtMillis != 0));
+    }
+
+    /** Returns a copy of the totals of all tasks, under the present names of their groups. */
+    public List<TaskTotals> totals() {
+        CatalogState state = catalog.get();
+        var totals = new ArrayList<TaskTotals>();
         for (QueueTally queue : queues.values()) {
             Names names = queue.id.namesIn(state);
-            if (names == null || (queue.places() == 0 && queue.fullAtMillis != 0)) {
-                remove(queue);
-            } else if (!names.equals(queue.names)) {
-                queue.tasks.values().forEach(task -> task.meters.remove());
-                queue.names = names;
-                renamed.add(queue);
+            if (names != null) {
+                synchronized (queue) {
+                    queue.tasks.forEach((name, task) -> totals.add(task.totals(names, name)));
+                }
             }
         }
-        // These come last, because a queue may have taken the names of another.
-        renamed.forEach(queue -> queue.tasks.forEach((name, task) -> task.meters = register(queue.names, name)));
-    }
-
-    private void remove(QueueTally queue) {
-        queues.remove(queue.id);
-        queue.tasks.values().forEach(task -> task.meters.remove());
-    }
-
-    private TaskEvent.Meters register(Names names, String task) {
-        return exporter.register(names.stream(), names.topic(), names.group(), task);
+        return totals;
     }
 }

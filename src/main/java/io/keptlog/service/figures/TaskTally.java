@@ -2,6 +2,7 @@
 package io.keptlog.service.figures;
 
 import io.keptlog.domain.claims.TaskEvent;
+import io.keptlog.domain.claims.TaskTotals;
 import java.util.HashMap;
 import java.util.List;
 import java.util.SortedMap;
@@ -18,13 +19,13 @@ final class TaskTally {
     private final LastHour<Histogram> waits = new LastHour<>(HISTOGRAM_STEP_MILLIS, Histogram::empty);
     private final LastHour<Histogram> runs = new LastHour<>(HISTOGRAM_STEP_MILLIS, Histogram::empty);
     private final CommonReasons reasons = new CommonReasons();
+    private final long[] exportedWaits = TaskTotals.newBuckets();
+    private final long[] exportedRuns = TaskTotals.newBuckets();
 
-    // TaskRegistry uses the next two fields without the queue's lock.
-    volatile TaskEvent.Meters meters;
+    /** {@link TaskRegistry} reads this field without the queue's lock. */
     volatile long usedAtMillis;
 
-    TaskTally(TaskEvent.Meters meters, long nowMillis) {
-        this.meters = meters;
+    TaskTally(long nowMillis) {
         this.usedAtMillis = nowMillis;
     }
 
@@ -35,12 +36,26 @@ final class TaskTally {
         total.count(event);
         steps.at(nowMillis).count(event);
         if (event.millis() != TaskEvent.NOT_MEASURED) {
-            (event.kind() == TaskEvent.Kind.BEGAN ? waits : runs).at(nowMillis).record(event.millis());
+            boolean isWait = event.kind() == TaskEvent.Kind.BEGAN;
+            (isWait ? waits : runs).at(nowMillis).record(event.millis());
+            (isWait ? exportedWaits : exportedRuns)[TaskTotals.bucketOf(event.millis())]++;
         }
         if (!event.reason().isEmpty()) {
             reasons.add(new CommonReasons.Reason(event.reason(), 1, nowMillis, partitionId, event.offset()));
         }
-        meters.count(event);
+    }
+
+    TaskTotals totals(QueueTally.Names names, String task) {
+        return new TaskTotals(
+                names.stream(),
+                names.topic(),
+                names.group(),
+                task,
+                total.done,
+                total.failed,
+                total.died,
+                new TaskTotals.Times(exportedWaits.clone(), total.waitMillis),
+                new TaskTotals.Times(exportedRuns.clone(), total.runMillis));
     }
 
     /** Returns a copy of the figures. */

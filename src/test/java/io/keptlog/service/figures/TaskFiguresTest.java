@@ -7,16 +7,13 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 
 import io.keptlog.domain.claims.TaskEvent;
 import io.keptlog.domain.claims.TaskEvent.Kind;
-import io.keptlog.metrics.TaskMeters;
+import io.keptlog.domain.claims.TaskTotals;
 import io.keptlog.service.ServiceFixture;
 import io.keptlog.service.figures.TaskFigures.Figures;
 import io.keptlog.service.figures.TaskFigures.Share;
 import io.keptlog.service.groups.GroupService.GroupView;
 import io.keptlog.storage.AllBrokers;
-import io.micrometer.core.instrument.Counter;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,13 +28,8 @@ class TaskFiguresTest {
     @AutoClose
     private final ServiceFixture server = new ServiceFixture();
 
-    private final SimpleMeterRegistry meters = new SimpleMeterRegistry();
     /** It has 200 places. */
-    private final TaskRegistry registry = new TaskRegistry(
-            server.catalogStore::state,
-            (stream, topic, group, task) -> new TaskMeters(meters, stream, topic, group, task),
-            server.clock,
-            0);
+    private final TaskRegistry registry = new TaskRegistry(server.catalogStore::state, server.clock, 0);
 
     private final TaskFigures figures =
             new TaskFigures(registry, server.catalogStore, server.logs, Optional.empty(), server.clock);
@@ -63,10 +55,6 @@ class TaskFiguresTest {
         return figures.of(group, null, false).tasks().size();
     }
 
-    private Collection<Counter> exported() {
-        return meters.find("keptlog.task.done.jobs").counters();
-    }
-
     @Test
     void theLastHourForgetsButTheTotalsStay() {
         GroupView group = group("docs");
@@ -84,8 +72,8 @@ class TaskFiguresTest {
         assertThat(ocr.recent().done).isEqualTo(100);
         assertThat(later.steps()).hasSize(60).containsAll(ocr.steps().keySet());
         assertThat(later.recentSeconds()).isEqualTo(59 * 60);
-        assertThat(ocr.runTimes().medianMillis()).isCloseTo(500, withinPercentage(12));
-        assertThat(ocr.runTimes().p95Millis()).isCloseTo(950, withinPercentage(12));
+        assertThat(ocr.runTimes().medianMillis()).isCloseTo(500, withinPercentage(12.5));
+        assertThat(ocr.runTimes().p95Millis()).isCloseTo(950, withinPercentage(12.5));
         assertThat(ocr.waitTimes()).isNull();
     }
 
@@ -94,7 +82,7 @@ class TaskFiguresTest {
         for (long millis = 0; millis < 1 << 30; millis += 1 + millis / 50) {
             Histogram one = Histogram.empty();
             one.record(millis);
-            assertThat(one.percentileMillis(50)).isCloseTo(millis, withinPercentage(12));
+            assertThat(one.percentileMillis(50)).isCloseTo(millis, withinPercentage(12.5));
         }
     }
 
@@ -124,7 +112,7 @@ class TaskFiguresTest {
         count(group, "new", Kind.DONE, 1, "");
 
         assertThat(figures.of(group, null, false).tasks()).hasSize(100).containsKey("new");
-        assertThat(exported()).hasSize(101);
+        assertThat(registry.totals()).hasSize(101);
     }
 
     @Test
@@ -138,27 +126,27 @@ class TaskFiguresTest {
         finishOneJobOfEach(late, 100);
 
         assertThat(tasksOf(late)).isEqualTo(100);
-        assertThat(exported()).filteredOn(one -> !one.getId().getTag("task").isEmpty()).hasSize(200);
+        assertThat(registry.totals()).filteredOn(one -> !one.task().isEmpty()).hasSize(200);
     }
 
     @Test
-    void theMetersFollowARenamingAndEndWithTheirGroup() {
+    void theMetricsFollowARenamingAndEndWithTheirGroup() {
         finishOneJobOfEach(group("docs"), 3);
         server.groups.delete(id(0), id(0), id(0));
         server.passes(Duration.ofSeconds(1));
         GroupView again = group("docs");
         finishOneJobOfEach(again, 1);
         figures.cleanUp();
-        assertThat(exported()).extracting(Counter::count).containsExactly(1.0);
+        assertThat(registry.totals()).extracting(TaskTotals::done).containsExactly(1L);
 
         server.catalog.updateStream(id(0), "shop", Map.of(), Set.of());
         figures.cleanUp();
-        assertThat(exported()).extracting(one -> one.getId().getTag("stream")).containsExactly("shop");
+        assertThat(registry.totals()).extracting(TaskTotals::stream).containsExactly("shop");
         assertThat(tasksOf(again)).isOne();
 
         server.catalog.deleteStream(id(0));
         figures.cleanUp();
-        assertThat(meters.getMeters()).isEmpty();
+        assertThat(registry.find(QueueTally.Id.of(again.topic(), again.entry()))).isNull();
     }
 
     @Test
