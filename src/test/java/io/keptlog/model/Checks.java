@@ -76,6 +76,7 @@ final class Checks {
                 .sum();
         Rule.FINISHED_IS_GONE.require(waiting <= possible, "%s counts finished jobs as waiting", group);
         Balance.check(group, counts, waiting);
+        model.figures.check(group);
         if (group.isQueue() && !model.isTroubled()) {
             JsonNode attributes = model.api
                     .sqs(

@@ -479,6 +479,7 @@ final class Job {
     /** Call this when the server has accepted an outcome under the job's lease. */
     void ended(String outcome) {
         if (appends() == 1 && !mayBeCancelled) {
+            group.topic.model.figures.accepted(this, outcome);
             unstarted += outcome.equals("unstarted") ? 1 : 0;
             hasBegun |= !outcome.equals("unstarted") && isOwed() && !mayBeLost;
         }

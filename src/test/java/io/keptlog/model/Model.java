@@ -26,6 +26,7 @@ final class Model {
     final Api api = new Api(this);
     final Schedules schedules = new Schedules(this);
     final Expiries expiries = new Expiries(this);
+    final TaskFigures figures = new TaskFigures(this);
     final SortedMap<String, Topic> topics = new TreeMap<>();
     final SortedMap<String, SnsTopic> snsTopics = new TreeMap<>();
     final List<Delivery> unanswered = new ArrayList<>();
@@ -160,6 +161,7 @@ final class Model {
 
     void ended(Server.Ending ending) {
         trace.note("the process ends: " + ending);
+        figures.processEnded();
         if (ending != Server.Ending.STOP || disturbed) {
             crashes++;
             jobs().forEach(Job::crashed);

@@ -16,6 +16,7 @@ enum Rule {
     HOLDER_PAYS("A waiting job keeps only itself, and the topic that holds the disk pays."),
     ONE_LETTER("Without a crash, a job becomes one dead letter, which returns to its own group once."),
     BALANCE_ADDS_UP("A group's balance adds up, and counts each end under its cause."),
+    FIGURES_ADD_UP("A task's figures have each outcome since the server began to count, and no other."),
     STATE_IS_NO_GUESS(
             "A job shows the state that the clients' calls have given it, by its place, in its list and by its id."),
     RESULT_IS_THE_JOBS_OWN(
