@@ -10,10 +10,12 @@ import io.keptlog.client.tasks.JobHandle;
 import io.keptlog.client.tasks.JobQueue;
 import io.keptlog.client.tasks.JobState;
 import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.QueueCounts;
 import io.keptlog.client.tasks.Schedule;
 import io.keptlog.client.tasks.SendOptions;
 import io.keptlog.client.tasks.SentJobs;
 import io.keptlog.client.tasks.Task;
+import io.keptlog.client.tasks.TaskCounts;
 import io.keptlog.client.tasks.TaskWorker;
 import java.io.IOException;
 import java.time.Duration;
@@ -251,6 +253,26 @@ class ClientSendOptionsTest extends ClientFixture {
         assertThat(seen).containsExactly("pause1", "ok1");
         assertThat(queue.counts().pausedUntil()).isNull();
         assertThatIllegalArgumentException().isThrownBy(() -> queue.pause(Duration.ofDays(2)));
+    }
+
+    @Test
+    void theCountsHaveTheFiguresOfEachTask() {
+        jobs.sendMany(List.of(new Act("ok"), new Act("ok"), new Act("fail")));
+        jobs.newWorker()
+                .action(Act.class, this::act, options -> options.maxDeliveries(2))
+                .drain(Drain.RETRIES);
+
+        until(() -> jobs.queue("default").counts().task(Act.class).died() == 1);
+        QueueCounts counts = jobs.queue("default").counts();
+        TaskCounts act = counts.tasks().get("Act");
+        assertThat(act)
+                .extracting(TaskCounts::done, TaskCounts::failed, TaskCounts::failureShare)
+                .containsExactly(2L, 2L, 0.5);
+        assertThat(act.perSecond()).isPositive();
+        assertThat(act.runTime().p95()).isGreaterThanOrEqualTo(act.runTime().median());
+        assertThat(act.waitTime()).isNotNull();
+        assertThat(counts.countedSince()).isAfter(Instant.EPOCH);
+        assertThat(counts.task("Other")).isEqualTo(new TaskCounts(0, 0, 0, 0, 0, null, null));
     }
 
     @Test

@@ -182,8 +182,9 @@ public final class JobQueue {
                 .toList();
     }
 
+    /** Returns the number of jobs in each state, and the figures of each task. */
     public QueueCounts counts() {
-        return QueueCounts.of(remote.get(RemoteQueue.Place::groupPath));
+        return QueueCounts.of(remote.get(RemoteQueue.Place::groupPath), remote.get(at -> at.groupPath() + "/tasks"));
     }
 
     /** Returns the workers that have asked for jobs in the last 90 s. */

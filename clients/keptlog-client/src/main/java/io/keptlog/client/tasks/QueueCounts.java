@@ -2,6 +2,9 @@
 package io.keptlog.client.tasks;
 
 import java.time.Instant;
+import java.util.Collections;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -11,6 +14,8 @@ import tools.jackson.databind.JsonNode;
  * @param paused whether the queue is paused, for good or for a time
  * @param pausedUntil the end of a pause for a time, while that lasts
  * @param complete false if a partition could not be counted
+ * @param tasks the figures of each task that has had jobs, by its name. The server counts up to 100 tasks
+ * @param countedSince when those figures have begun. They begin again when a server restarts
  */
 public record QueueCounts(
         long scheduled,
@@ -23,9 +28,23 @@ public record QueueCounts(
         long skipped,
         boolean paused,
         @Nullable Instant pausedUntil,
-        boolean complete) {
-    static QueueCounts of(JsonNode group) {
+        boolean complete,
+        Map<String, TaskCounts> tasks,
+        Instant countedSince) {
+    /** Returns the figures of a task, which are zero if it has had no jobs. */
+    public TaskCounts task(Class<? extends Task<?>> type) {
+        return task(TaskType.of(type).name());
+    }
+
+    /** Works like {@link #task(Class)}, for a task that this program has no record for. */
+    public TaskCounts task(String name) {
+        return tasks.getOrDefault(name, TaskCounts.ZERO);
+    }
+
+    static QueueCounts of(JsonNode group, JsonNode figures) {
         Instant pausedUntil = JobStatus.time(group, "paused_until");
+        Map<String, TaskCounts> tasks = new TreeMap<>();
+        figures.path("tasks").forEach(task -> tasks.put(task.path("name").asString(), TaskCounts.of(task)));
         return new QueueCounts(
                 group.path("scheduled").asLong(0),
                 group.path("ready").asLong(0),
@@ -37,6 +56,9 @@ public record QueueCounts(
                 group.at("/balance/skipped").asLong(0),
                 group.path("paused").asBoolean(false) || pausedUntil != null,
                 pausedUntil,
-                group.path("complete").asBoolean(false));
+                group.path("complete").asBoolean(false)
+                        && figures.path("complete").asBoolean(false),
+                Collections.unmodifiableMap(tasks),
+                Instant.ofEpochSecond(figures.path("counted_since").asLong(0)));
     }
 }
