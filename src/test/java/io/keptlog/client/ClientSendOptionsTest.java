@@ -4,12 +4,12 @@ package io.keptlog.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.keptlog.client.tasks.BeforeSend;
 import io.keptlog.client.tasks.Drain;
 import io.keptlog.client.tasks.JobHandle;
 import io.keptlog.client.tasks.JobQueue;
 import io.keptlog.client.tasks.JobState;
 import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.OutgoingJob;
 import io.keptlog.client.tasks.QueueCounts;
 import io.keptlog.client.tasks.Schedule;
 import io.keptlog.client.tasks.SendOptions;
@@ -96,7 +96,7 @@ class ClientSendOptionsTest extends ClientFixture {
 
     @Test
     void theHookSeesTheIdOfEachJobAndChangesItsHeaders() {
-        List<BeforeSend.Job> hooked = new ArrayList<>();
+        List<OutgoingJob> hooked = new ArrayList<>();
         jobs = client.newJobs().stream(stream)
                 .beforeSend(job -> job.headers().put("id", job.headers().remove("old") + " " + job.id()))
                 .beforeSend(hooked::add)
@@ -112,11 +112,11 @@ class ClientSendOptionsTest extends ClientFixture {
         SentJobs<Void, Void> batch = jobs.sendMany(List.of(new Act("first")), new Act("last"), old);
         sent.addAll(List.of(batch.jobs().getFirst(), batch.last()));
 
-        assertThat(hooked.stream().map(BeforeSend.Job::id))
+        assertThat(hooked.stream().map(OutgoingJob::id))
                 .doesNotHaveDuplicates()
                 .isEqualTo(sent.stream().map(JobHandle::id).toList());
         assertThat(hooked.getFirst())
-                .extracting(BeforeSend.Job::queue, BeforeSend.Job::task, BeforeSend.Job::arguments)
+                .extracting(OutgoingJob::queue, OutgoingJob::task, OutgoingJob::arguments)
                 .containsExactly("default", "Act", new Act("plain"));
         worker().around((job, task, proceed) -> {
                     boolean isRight = job.header("old") == null && ("was " + job.id()).equals(job.header("id"));

@@ -3,9 +3,9 @@ package io.keptlog.spring;
 
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Producer;
-import io.keptlog.client.tasks.BeforeSend;
 import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.Outbox;
+import io.keptlog.client.tasks.SendHook;
 import io.micrometer.observation.ObservationRegistry;
 import java.util.List;
 import org.springframework.beans.factory.BeanFactoryUtils;
@@ -85,10 +85,10 @@ public final class KeptlogAutoConfiguration {
         Jobs.Builder jobs = ClientFactory.newJobs(client, properties, environment)
                 .jsonMapper(mapper.getIfUnique(JsonMapper::shared))
                 .sendObserver(observations);
-        if (BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, BeforeSend.class, true, false).length > 0) {
+        if (BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, SendHook.class, true, false).length > 0) {
             // A hook may need a bean that needs Jobs, so the hooks are looked up at the first send.
-            SingletonSupplier<List<BeforeSend>> hooks = SingletonSupplier.of(() ->
-                    beans.getBeanProvider(BeforeSend.class).orderedStream().toList());
+            SingletonSupplier<List<SendHook>> hooks = SingletonSupplier.of(
+                    () -> beans.getBeanProvider(SendHook.class).orderedStream().toList());
             jobs.beforeSend(job -> hooks.obtain().forEach(hook -> hook.beforeSend(job)));
         }
         outbox.ifAvailable(jobs::outbox);

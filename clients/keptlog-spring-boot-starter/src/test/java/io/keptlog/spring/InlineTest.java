@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import io.keptlog.client.RunningJob;
 import io.keptlog.client.tasks.Batch;
-import io.keptlog.client.tasks.BeforeSend;
 import io.keptlog.client.tasks.JobHandle;
 import io.keptlog.client.tasks.Jobs;
+import io.keptlog.client.tasks.SendHook;
 import io.keptlog.client.tasks.Task;
 import io.micrometer.observation.ObservationRegistry;
 import java.time.Duration;
@@ -54,13 +54,13 @@ class InlineTest {
 
         @Bean
         @Order(2)
-        BeforeSend second(Jobs jobs) {
+        SendHook second(Jobs jobs) {
             return job -> job.headers().merge("tenant", "/" + jobs.stream(), String::concat);
         }
 
         @Bean
         @Order(1)
-        BeforeSend first() {
+        SendHook first() {
             return job -> job.headers().put("tenant", "acme");
         }
     }

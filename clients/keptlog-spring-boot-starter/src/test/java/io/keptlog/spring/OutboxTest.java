@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
-import io.keptlog.client.tasks.BeforeSend;
 import io.keptlog.client.tasks.JobHandle;
 import io.keptlog.client.tasks.JobNotFoundException;
 import io.keptlog.client.tasks.JobState;
@@ -16,6 +15,7 @@ import io.keptlog.client.tasks.JobTimeoutException;
 import io.keptlog.client.tasks.Jobs;
 import io.keptlog.client.tasks.Outbox;
 import io.keptlog.client.tasks.OutboxException;
+import io.keptlog.client.tasks.SendHook;
 import io.keptlog.client.tasks.SendOptions;
 import io.keptlog.client.tasks.SentJobs;
 import io.keptlog.client.tasks.Task;
@@ -94,11 +94,11 @@ class OutboxTest extends WithOutbox {
     @Test
     void theHookAtTheSendSeesTheIdsOfJobsInATransaction() {
         List<UUID> ids = new ArrayList<>();
-        BeforeSend hook = job -> {
+        SendHook hook = job -> {
             ids.add(job.id());
             job.headers().put("tenant", "acme");
         };
-        shop().withBean(BeforeSend.class, () -> hook).run(context -> {
+        shop().withBean(SendHook.class, () -> hook).run(context -> {
             Jobs jobs = context.getBean(Jobs.class);
             Task<String> named = jobs.prepare(new Mail("named"), SendOptions.unique("a"));
             List<JobHandle<String>> sent = transactionOf(context).execute(status -> jobs.<String>sendMany(

@@ -32,7 +32,7 @@ public final class Jobs {
     private static final int QUEUES_KEPT_MAX = 10_000;
 
     final @Nullable SendObserver observer;
-    final List<BeforeSend> hooks;
+    final List<SendHook> hooks;
     /** An inline client ignores its outbox, so that jobs also run in a transaction that never commits. */
     final @Nullable Outbox outbox;
 
@@ -270,7 +270,7 @@ public final class Jobs {
         private final KeptlogClient client;
         private final ClientAccess access;
         private final Map<String, Map<String, String>> queueOptions = new HashMap<>();
-        private final List<BeforeSend> hooks = new ArrayList<>();
+        private final List<SendHook> hooks = new ArrayList<>();
         private String stream = "tasks";
         private String defaultQueue = "default";
         private JsonMapper jsonMapper = JsonMapper.shared();
@@ -312,7 +312,7 @@ public final class Jobs {
         }
 
         /** Adds a hook that sees each job of any queue before it is stored. Hooks run in the order of these calls. */
-        public Builder beforeSend(BeforeSend hook) {
+        public Builder beforeSend(SendHook hook) {
             hooks.add(Objects.requireNonNull(hook, "hook"));
             return this;
         }

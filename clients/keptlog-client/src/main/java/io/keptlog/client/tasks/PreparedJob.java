@@ -31,8 +31,8 @@ record PreparedJob<R>(
     }
 
     /** Returns the job with the headers that the hooks have given it. */
-    PreparedJob<R> after(List<BeforeSend> hooks, String sentTo, @Nullable UUID id) {
-        var job = new BeforeSend.Job(id, sentTo, task, arguments, new HashMap<>(options.headers));
+    PreparedJob<R> after(List<SendHook> hooks, String sentTo, @Nullable UUID id) {
+        var job = new OutgoingJob(id, sentTo, task, arguments, new HashMap<>(options.headers));
         hooks.forEach(hook -> hook.beforeSend(job));
         return with(options.withOnlyHeaders(job.headers()));
     }

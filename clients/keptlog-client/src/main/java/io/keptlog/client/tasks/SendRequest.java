@@ -42,7 +42,7 @@ record SendRequest(
     private static final int TRACE_STEP_BYTES = 256;
 
     /** The hooks of a send to this queue. */
-    record Hooks(String queue, List<BeforeSend> all) {
+    record Hooks(String queue, List<SendHook> all) {
         /** A repeat under the user's key must have the same bytes, so it can have no new id. */
         private @Nullable UUID newId(@Nullable String idempotencyKey) {
             return all.isEmpty() || idempotencyKey != null ? null : JobIds.next(Instant.now());
