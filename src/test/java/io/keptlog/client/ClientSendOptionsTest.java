@@ -249,6 +249,8 @@ class ClientSendOptionsTest extends ClientFixture {
                 .isTrue();
 
         queue.resume();
+        queue.pause(Duration.ZERO);
+        queue.pause(HOUR.negated());
         worker().drain();
         assertThat(seen).containsExactly("pause1", "ok1");
         assertThat(queue.counts().pausedUntil()).isNull();

@@ -218,11 +218,14 @@ public final class JobQueue {
 
     /**
      * Works like {@link #pause()} for a time of up to a day, for example after a provider's 429. A handler may call it with
-     * its worker's permissions. It neither lifts nor shortens another pause.
+     * its worker's permissions. It neither lifts nor shortens another pause. A time of zero or less does nothing.
      */
     public void pause(Duration duration) {
-        if (!duration.isPositive() || duration.compareTo(PAUSE_MAX) > 0) {
-            throw new IllegalArgumentException("A pause must be above 0 and at most a day, not " + duration + ".");
+        if (duration.compareTo(PAUSE_MAX) > 0) {
+            throw new IllegalArgumentException("A pause can last at most a day, not " + duration + ".");
+        }
+        if (!duration.isPositive()) {
+            return;
         }
         Map<String, String> body = Map.of("duration", SendOptions.wireText(duration));
         var unused = remote.change("POST", at -> at.groupPath() + "/pause", body);
