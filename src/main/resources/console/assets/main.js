@@ -26,6 +26,7 @@ import {schedulesPage} from './pages/schedules.js';
 import {groupsPage} from './pages/groups.js';
 import {groupPage} from './pages/group.js';
 import {jobPage} from './pages/job.js';
+import {taskPage} from './pages/task.js';
 import {jobSearchPage} from './pages/job-finds.js';
 import {allSchedulesPage} from './pages/all-schedules.js';
 import {replicationPage} from './pages/replication.js';
@@ -54,6 +55,7 @@ const ROUTES = [
   ['groups', groupsPage],
   ['groups/:stream/:topic/:group', groupPage],
   ['groups/:stream/:topic/:group/jobs/:partition/:offset', jobPage],
+  ['groups/:stream/:topic/:group/task', taskPage],
   ['jobs', jobSearchPage],
   ['schedules', allSchedulesPage],
   ['server', serverPage],

@@ -19,6 +19,7 @@ import {deadLetterLink, queueCard, readQueue} from '../queue.js';
 import {schedulesCard} from '../schedules.js';
 import {feedersCard} from '../sns.js';
 import {repeat} from '../repeat.js';
+import {tasksCard} from '../task-figures.js';
 import {readTopic} from '../topic-frame.js';
 import {attempt, button, card, dialog, errorBox, field, form, heading, input, table, tile} from '../ui.js';
 import {workersCard} from '../workers.js';
@@ -150,6 +151,7 @@ export async function groupPage({params, query, signal}) {
     trouble,
     letters,
     board.node,
+    tasksCard(at, signal),
     keys,
     figures.node,
     sum,

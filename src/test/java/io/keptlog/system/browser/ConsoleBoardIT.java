@@ -7,6 +7,7 @@ import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
+import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -238,6 +239,60 @@ class ConsoleBoardIT extends ConsoleFixture {
         look("replaced");
         openJob(group, 4);
         browser.find(".way strong", "Expired");
+    }
+
+    @Test
+    void theTableOfTasksLeadsToATasksReasonsAndJobs() {
+        WorkGroup group = newGroup(UNORDERED + ", 'queue': '" + Client.freshName("mail") + "'");
+        for (String task : List.of(EMAIL, "<b>a&b?</b>")) {
+            sendLines(group.topic(), "&task=" + Client.encoded(task), "{}", 6);
+            group.say(group.claim("max_messages=6"), "ack", "").expect(200);
+        }
+        addDeadLetters(group, EMAIL, 2);
+        addDeadLetters(group, DIGEST, 1);
+        logIn();
+        browser.page(boardOf(group));
+
+        browser.awaitText(".tasks .counted-since", "These figures count since 20");
+        assertThat(browser.all(".tasks td[data-label=Failures]"))
+                .extracting(WebElement::getText)
+                .containsExactly("0 %", "25 %", "100 %");
+        assertThat(browser.all(".tasks td[data-label='p95 run']"))
+                .allSatisfy(cell -> assertThat(cell.getText()).matches("(< )?[\\d.]+ m?s"));
+        look("tasks");
+        browser.click(".tasks a", "<b>a&b?</b>");
+        browser.awaitText(".tiles", "6 jobs done");
+
+        browser.page(boardOf(group));
+        browser.click(".tasks tr:nth-child(2) a");
+        browser.awaitText(".tiles", "2 tries failed, 2 jobs died");
+        browser.awaitText(".task-reasons", REASON);
+        browser.find(".plot canvas");
+        look("task");
+        browser.click(".task-reasons a");
+        browser.awaitText(".way", REASON);
+        browser.run("history.back()");
+        browser.click(".task-page nav a", "Dead");
+        browser.awaitText(".task-matches", "2 dead jobs of the task " + EMAIL);
+    }
+
+    @Test
+    void aPauseForATimeShowsItsEndAndCanBeResumed() {
+        WorkGroup group = newGroup(UNORDERED).fill("ada");
+        String end = group.post("/pause", "{'duration': '1h'}")
+                .expect(200)
+                .text("/paused_until")
+                .substring(0, 19)
+                .replace('T', ' ');
+        logIn();
+        openJob(group, 0);
+        assertThat(way()).contains("no worker gets the job until " + end + " UTC");
+        browser.click(".way a", "Its group is paused");
+        browser.awaitText("main", "The group is paused until " + end + " UTC");
+        look("paused-for-a-time");
+        browser.button("Resume");
+        browser.find(".page-head .pill", "waiting");
+        group.claim("").expect(200);
     }
 
     @Test
