@@ -112,13 +112,22 @@ function columnsOf(at) {
 }
 
 /**
- * Returns an element that keeps itself current. It is empty while the group has counted no task.
+ * Returns the card, and a link for the top of the page, because a long list of jobs comes first. Both keep themselves
+ * current, and are empty while the group has counted no task.
  * @param {string} at the group's path
  * @param {AbortSignal} signal
  */
 export function tasksCard(at, signal) {
   const [stale, place] = [h('div', {}), h('div', {class: 'tasks'})];
+  const shortcut = h('span', {class: 'to-tasks'});
   let drawnUntil;
+
+  /** The address holds the router's path, so it cannot name a place in the page. */
+  function jump(event) {
+    event.preventDefault();
+    place.scrollIntoView();
+    place.querySelector('a')?.focus({preventScroll: true});
+  }
 
   async function refresh() {
     try {
@@ -131,6 +140,7 @@ export function tasksCard(at, signal) {
         place,
         tasks.length > 0 && card('Tasks', table('Tasks', columnsOf(at), tasks, {compact: true}), periodNote(reply)),
       );
+      update(shortcut, tasks.length > 0 && [' · ', h('a', {href: location.hash, on: {click: jump}}, 'Tasks')]);
       update(stale);
     } catch (e) {
       if (!signal.aborted) {
@@ -141,5 +151,5 @@ export function tasksCard(at, signal) {
 
   refresh();
   repeat(signal, REFRESH_EVERY_MILLIS, refresh);
-  return h('div', {}, stale, place);
+  return {node: h('div', {}, stale, place), shortcut};
 }

@@ -5,8 +5,10 @@ import {cutNote} from '../cut-note.js';
 import {h, update} from '../dom.js';
 import {repeat} from '../repeat.js';
 import {schedulesTable} from '../schedule-table.js';
-import {card, empty, errorBox, field, filterInput, heading} from '../ui.js';
+import {emptyList, scopeNote} from '../scope.js';
+import {card, errorBox, field, filterInput, heading} from '../ui.js';
 
+const SCOPE = {noun: 'schedules', needs: ['read_topics', 'poll_messages', 'manage_jobs']};
 const REFRESH_EVERY_MILLIS = 5_000;
 /** Longer lists get a filter. */
 const UNFILTERED_MAX = 10;
@@ -37,14 +39,15 @@ export async function allSchedulesPage({signal}) {
         'Each topic lists its own on the tab Schedules.',
       ),
       all.length === 0
-        ? empty(
-            'No schedules yet',
+        ? emptyList(
+            SCOPE,
             'A schedule makes one job at each of its times. Create one on a queue’s page, or on a topic’s tab Schedules.',
           )
         : card(
             null,
             found.length === 0 ? h('p', {class: 'no-jobs'}, 'No schedule matches.') : schedulesTable(found, refresh),
           ),
+      all.length > 0 && scopeNote(SCOPE),
     );
   }
 

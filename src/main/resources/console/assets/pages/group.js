@@ -41,6 +41,7 @@ export async function groupPage({params, query, signal}) {
   let latest = first;
   const figures = await jobFigures(`${at}/rates`, signal, () => hasJobs(latest));
   const board = jobBoard({frame, at, group: first, query, signal, hasLetters}, refresh);
+  const tasks = tasksCard(at, signal);
   let newest = 0;
   let shownQueue;
   let queueReply;
@@ -146,12 +147,12 @@ export async function groupPage({params, query, signal}) {
   const node = h(
     'div',
     {class: 'group-page'},
-    heading(title, {crumbs: [['Queues', '#/groups']], actions, note}),
+    heading(title, {crumbs: [['Queues', '#/groups']], actions, note: [note, tasks.shortcut]}),
     stale,
     trouble,
     letters,
     board.node,
-    tasksCard(at, signal),
+    tasks.node,
     keys,
     figures.node,
     sum,
@@ -176,7 +177,8 @@ function whereItIs({stream, topic, at}, group) {
 /** Resuming also ends a pause for a time. */
 function pauseButton(group, paused, at, again) {
   const noun = nounOf(group);
-  return button(paused ? 'Pause' : 'Resume', async () => {
+  const pause = isPaused(group) ? 'Keep paused' : 'Pause';
+  return button(paused ? pause : 'Resume', async () => {
     await attempt(
       () => put(at, {options: {paused}}),
       paused ? `The ${noun} was paused. Running jobs can still be finished.` : `The ${noun} was resumed.`,

@@ -159,6 +159,6 @@ const reasonsCard = (reasons, at) =>
     h(
       'p',
       {class: 'hint'},
-      'These are all failures since counting began. Reasons that differ only in numbers or IDs count as one.',
+      'These counts go back to when counting began. Reasons that differ only in numbers or IDs count as one.',
     ),
   );

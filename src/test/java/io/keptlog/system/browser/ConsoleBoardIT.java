@@ -259,7 +259,9 @@ class ConsoleBoardIT extends ConsoleFixture {
                 .containsExactly("0 %", "25 %", "100 %");
         assertThat(browser.all(".tasks td[data-label='p95 run']"))
                 .allSatisfy(cell -> assertThat(cell.getText()).matches("(< )?[\\d.]+ m?s"));
-        look("tasks");
+        browser.click(".to-tasks a");
+        browser.awaitTrue("return document.activeElement.closest('.tasks') !== null");
+        look("task-table");
         browser.click(".tasks a", "<b>a&b?</b>");
         browser.awaitText(".tiles", "6 jobs done");
 

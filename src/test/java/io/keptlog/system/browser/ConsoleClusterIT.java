@@ -38,6 +38,7 @@ class ConsoleClusterIT {
             shows(browser, cluster.brokers.getFirst());
             countsTheJobsOfAllBrokers(browser, cluster.brokers);
             actsOnlyOnWhatWasShown(browser, cluster.brokers.getLast());
+            explainsTheJobsOfAllBrokers(browser, cluster.brokers.getFirst());
             followsAFailover(browser, cluster);
         }
     }
@@ -93,13 +94,41 @@ class ConsoleClusterIT {
             group.say(group.claim("wait=30s&partition_id=" + partition), "release", "{'outcome': 'reject'}")
                     .expect(200);
         }
+        awaitAPartitionOnTheSecondBroker(client, group);
+        return group;
+    }
+
+    private static void awaitAPartitionOnTheSecondBroker(Client client, WorkGroup group) {
         long topicId = id(client, group.topic());
         Await.until("the second broker owns a partition", Duration.ofMinutes(1), () -> client.get("/cluster/partitions")
                 .at("/partitions")
                 .valueStream()
                 .anyMatch(one -> one.path("topic_id").asLong() == topicId
                         && one.path("broker").asString("").equals("broker-2")));
-        return group;
+    }
+
+    /** The browser talks to the first broker, which must ask the second one about its partitions. */
+    private static void explainsTheJobsOfAllBrokers(Browser browser, Client client) {
+        client.createTopic("copied", "limited", PARTITIONS, "persisted");
+        WorkGroup group = WorkGroup.create(client, Client.topic("copied", "limited"), "'lease': '1h'");
+        for (int partition = 0; partition < PARTITIONS; partition++) {
+            group.fillWith("task=ocr&key=ada&partition_id=" + partition, 3);
+        }
+        awaitAPartitionOnTheSecondBroker(client, group);
+        String board = "/groups/copied/limited/" + group.name();
+        for (int partition = 0; partition < PARTITIONS; partition++) {
+            String query = "wait=30s&max_messages=1&partition_id=" + partition;
+            group.say(group.claim(query), "ack", "").expect(200);
+            group.claim(query).expect(200);
+            browser.page(board + "/jobs/" + partition + "/2");
+            browser.awaitText(".way", "The job waits behind job " + partition + ":1");
+        }
+        browser.page(board);
+        browser.click(".tasks a", "ocr");
+        browser.awaitText(".tiles", PARTITIONS + " jobs done");
+        // The later steps count the jobs of all groups.
+        browser.page("/cluster");
+        client.delete(group.topic()).expect(204);
     }
 
     /** Only one of the brokers owns the partition, but both have its counts. */
