@@ -2064,6 +2064,8 @@ paths:
                 $ref: "#/components/schemas/StreamDetailsReply"
           description: OK
           headers:
+            Keptlog-Purge-Tag:
+              $ref: "#/components/headers/Keptlog-Purge-Tag"
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
         "400":
@@ -2254,6 +2256,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: "The Keptlog-Purge-Tag that you have read. If somebody has purged\
+          \ since, the request gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       responses:
         "204":
           description: No Content
@@ -2268,6 +2279,8 @@ paths:
           $ref: "#/components/responses/Refused403"
         "404":
           $ref: "#/components/responses/Refused404"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "429":
           $ref: "#/components/responses/Refused429"
         "503":
@@ -3113,6 +3126,8 @@ paths:
                 $ref: "#/components/schemas/TopicDetailsReply"
           description: OK
           headers:
+            Keptlog-Purge-Tag:
+              $ref: "#/components/headers/Keptlog-Purge-Tag"
             Keptlog-Warning:
               $ref: "#/components/headers/Keptlog-Warning"
         "400":
@@ -5238,6 +5253,71 @@ paths:
       summary: Show the details of a job's failures
       tags:
       - Consumer groups
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/pause:
+    post:
+      description: "Needs poll_messages or manage_jobs, so a worker may call it. It\
+        \ never shortens another pause. Setting the option paused to false ends it."
+      operationId: pauseConsumerGroup
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/PauseGroup"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/PausedReply"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "408":
+          $ref: "#/components/responses/Refused408"
+        "413":
+          $ref: "#/components/responses/Refused413"
+        "415":
+          $ref: "#/components/responses/Refused415"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+        "507":
+          $ref: "#/components/responses/Refused507"
+      summary: Pause a group for a time
+      tags:
+      - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/rates:
     get:
       description: Needs read_topic or manage_jobs.
@@ -5354,6 +5434,72 @@ paths:
         "507":
           $ref: "#/components/responses/Refused507"
       summary: Repeat the jobs of a group from the first message or from a time on
+      tags:
+      - Consumer groups
+  /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/tasks:
+    get:
+      description: "Needs read_topic, poll_messages or manage_jobs. A job's task is\
+        \ its header keptlog-task, and jobs without one are not counted."
+      operationId: getGroupTasks
+      parameters:
+      - example: orders
+        in: path
+        name: stream_id
+        required: true
+        schema:
+          type: string
+      - example: events
+        in: path
+        name: topic_id
+        required: true
+        schema:
+          type: string
+      - example: billing
+        in: path
+        name: group_id
+        required: true
+        schema:
+          type: string
+      - description: "Returns only the task with this name, together with its commonest\
+          \ reasons."
+        in: query
+        name: task
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
+      - description: Adds the last hour in steps.
+        in: query
+        name: steps
+        required: false
+        schema:
+          type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TasksReply"
+          description: OK
+          headers:
+            Keptlog-Warning:
+              $ref: "#/components/headers/Keptlog-Warning"
+        "400":
+          $ref: "#/components/responses/Refused400"
+        "401":
+          $ref: "#/components/responses/Refused401"
+        "403":
+          $ref: "#/components/responses/Refused403"
+        "404":
+          $ref: "#/components/responses/Refused404"
+        "406":
+          $ref: "#/components/responses/Refused406"
+        "429":
+          $ref: "#/components/responses/Refused429"
+        "503":
+          $ref: "#/components/responses/Refused503"
+      summary: Count and time the jobs of each task of a group
       tags:
       - Consumer groups
   /streams/{stream_id}/topics/{topic_id}/consumer-groups/{group_id}/work:
@@ -7947,6 +8093,15 @@ paths:
         required: true
         schema:
           type: string
+      - description: "The Keptlog-Purge-Tag that you have read. If somebody has purged\
+          \ since, the request gets 412."
+        in: header
+        name: If-Match
+        required: false
+        schema:
+          type:
+          - string
+          - "null"
       responses:
         "204":
           description: No Content
@@ -7961,6 +8116,8 @@ paths:
           $ref: "#/components/responses/Refused403"
         "404":
           $ref: "#/components/responses/Refused404"
+        "412":
+          $ref: "#/components/responses/Refused412"
         "429":
           $ref: "#/components/responses/Refused429"
         "503":
@@ -9557,6 +9714,11 @@ components:
       schema:
         type: integer
         format: int32
+    Keptlog-Purge-Tag:
+      description: "Changes with each purge of the stream or the topic. Send it as\
+        \ `If-Match` with a purge, which then happens only once."
+      schema:
+        type: string
     Keptlog-Receipt:
       description: "With an SQS send: where its messages are and what they have survived,\
         \ as `name=value`. There is one for each partition."
@@ -11928,6 +12090,13 @@ components:
           description: Why the group has paused itself; otherwise null.
         paused:
           type: boolean
+        paused_until:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When the group's pause for a time ends; null if it has none
+            now.
         ready:
           type: integer
           format: int64
@@ -12069,6 +12238,13 @@ components:
           description: Why the group has paused itself; otherwise null.
         paused:
           type: boolean
+        paused_until:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When the group's pause for a time ends; null if it has none
+            now.
         ready:
           type: integer
           format: int64
@@ -12323,6 +12499,13 @@ components:
           description: Why the group has paused itself; otherwise null.
         paused:
           type: boolean
+        paused_until:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When the group's pause for a time ends; null if it has none
+            now.
         ready:
           type: integer
           format: int64
@@ -12557,6 +12740,12 @@ components:
             description: "When a finished job ended. This member, and delivery_count,\
               \ user, user_agent and address of a finished job, are absent once the\
               \ server no longer has these details."
+          failed_in_batch:
+            type: array
+            description: The same for its failed jobs.
+            items:
+              type: integer
+              format: int64
           failures:
             type: array
             description: "The releases that had a detail, newest first. Not in lists."
@@ -12584,6 +12773,11 @@ components:
             description: "The offset of the dead or retrying job, in the same partition,\
               \ that a held job waits for. A last job that waits for its batch has\
               \ it only if a dead letter holds open jobs of that batch."
+          last_job:
+            type: integer
+            format: int64
+            description: "The offset of the last job of this job's batch, once the\
+              \ group has read that job and until it is finished."
           lease_expired:
             type: boolean
             description: "Only if true: the job last failed because its lease ran\
@@ -12596,6 +12790,13 @@ components:
             type: boolean
             description: "Only if true: it is a dead letter that was copied to the\
               \ dead_letter_topic."
+          open_in_batch:
+            type: array
+            description: The offsets of the first 20 open jobs of a last job's batch.
+              Absent if there are none.
+            items:
+              type: integer
+              format: int64
           progress:
             description: The JSON that the worker of a running job has last reported.
           queue:
@@ -12664,6 +12865,23 @@ components:
           user_agent:
             type: string
             description: That of the worker that has acknowledged the job.
+          waits_behind:
+            type: integer
+            format: int64
+            description: "The offset of the earlier job, in the same partition, that\
+              \ must run first."
+          waits_for:
+            type: string
+            description: "Why the job waits, apart from a pause or a limit of its\
+              \ whole group. This member and the next four are not in lists."
+            enum:
+            - time
+            - backoff
+            - put_off
+            - batch
+            - earlier_job
+            - key_limit
+            - worker
         required:
         - state
       description: "An event with these members too. If its message was deleted, it\
@@ -12723,8 +12941,9 @@ components:
       - more
     JobChoice:
       type: object
-      description: "Either jobs, or a filter. A filter has a state, or for a skip,\
-        \ before or before_offset. The other members narrow it."
+      description: "Either jobs, or a filter. With jobs, a state leaves those alone\
+        \ that are in another one. A filter has a state, or for a skip, before or\
+        \ before_offset. The other members narrow it."
       example:
         dry_run: true
         state: dead
@@ -13243,6 +13462,12 @@ components:
       type: object
       description: "The value in effect, and whether a client set it."
       properties:
+        declared_by:
+          type:
+          - string
+          - "null"
+          description: "Only for an option of a group that a worker's code or a definitions\
+            \ file has set: code or file."
         explicit:
           type: boolean
         kind:
@@ -13481,6 +13706,17 @@ components:
           format: byte
           description: "Base64. Empty for balanced, 4 bytes (little-endian) for partition_id,\
             \ 1 to 255 bytes for messages_key."
+    PauseGroup:
+      type: object
+      properties:
+        duration:
+          type:
+          - string
+          - "null"
+          description: "A duration with its unit, at most 1d."
+          example: 30s
+      required:
+      - duration
     PauseSchedule:
       type: object
       example: {}
@@ -13494,6 +13730,13 @@ components:
           enum:
           - code
           - null
+    PausedReply:
+      type: object
+      properties:
+        paused_until:
+          type: string
+          format: date-time
+          description: When the pause ends.
     Permissions:
       type: object
       description: "On the whole server, and on single streams by id. An absent permission\
@@ -14895,6 +15138,175 @@ components:
         samples:
           type: integer
           format: int32
+    TaskLastHour:
+      type: object
+      description: The counts of the last hour.
+      properties:
+        died:
+          type: integer
+          format: int64
+        done:
+          type: integer
+          format: int64
+        failed:
+          type: integer
+          format: int64
+        failure_share:
+          type: number
+          format: double
+          description: The failed deliveries divided by the done and the failed ones.
+        per_second:
+          type: number
+          format: double
+          description: The done jobs divided by recent_seconds.
+    TaskReason:
+      type: object
+      description: Reasons that differ only in numbers or ids count as one. The other
+        members describe the latest.
+      properties:
+        count:
+          type: integer
+          format: int64
+        last_time:
+          type: integer
+          format: int64
+          description: In seconds since 1970.
+        offset:
+          type: integer
+          format: int64
+        partition_id:
+          type: integer
+          format: int32
+        reason:
+          type: string
+    TaskReply:
+      type: object
+      description: "One task, or in other_tasks the sum of the tasks beyond the limit."
+      properties:
+        died:
+          type: integer
+          format: int64
+          description: The jobs that have become dead letters.
+        done:
+          type: integer
+          format: int64
+          description: The jobs that workers have finished.
+        failed:
+          type: integer
+          format: int64
+          description: "The deliveries that ended in a retry, a dead letter or an\
+            \ expired lease."
+        name:
+          type:
+          - string
+          - "null"
+          example: ocr
+        reasons:
+          type:
+          - array
+          - "null"
+          description: "With the parameter task: up to ten reasons of failures, commonest\
+            \ first."
+          items:
+            $ref: "#/components/schemas/TaskReason"
+        recent:
+          $ref: "#/components/schemas/TaskLastHour"
+        run:
+          oneOf:
+          - $ref: "#/components/schemas/TaskTimes"
+          - type: "null"
+        steps:
+          oneOf:
+          - $ref: "#/components/schemas/TaskSteps"
+          - type: "null"
+        wait:
+          oneOf:
+          - $ref: "#/components/schemas/TaskTimes"
+          - type: "null"
+    TaskSteps:
+      type: object
+      description: "With steps=true: lists as long as times. A mean is null if nothing\
+        \ was measured in its step."
+      properties:
+        died:
+          type: array
+          items:
+            type: integer
+            format: int64
+        done:
+          type: array
+          items:
+            type: integer
+            format: int64
+        failed:
+          type: array
+          items:
+            type: integer
+            format: int64
+        mean_run_ms:
+          type: array
+          items:
+            type:
+            - integer
+            - "null"
+            format: int64
+        mean_wait_ms:
+          type: array
+          items:
+            type:
+            - integer
+            - "null"
+            format: int64
+    TaskTimes:
+      type: object
+      description: "Of the last hour, and absent if nothing was measured. wait is\
+        \ the time from when a job was due to its first delivery, and run is the time\
+        \ from a delivery to its outcome."
+      properties:
+        median_ms:
+          type: integer
+          format: int64
+        p95_ms:
+          type: integer
+          format: int64
+    TasksReply:
+      type: object
+      description: "Each server counts in memory, so a restart or a failover loses\
+        \ its share."
+      properties:
+        complete:
+          type: boolean
+          description: "False if a broker did not answer, or a partition has no owner."
+        counted_since:
+          type: integer
+          format: int64
+          description: "Since when no job is missing, in seconds since 1970."
+        other_tasks:
+          oneOf:
+          - $ref: "#/components/schemas/TaskReply"
+          - type: "null"
+        recent_seconds:
+          type: integer
+          format: int64
+          description: How long the last hour is. It is shorter after a start.
+        step_seconds:
+          type: integer
+          format: int64
+          example: 60
+        tasks:
+          type: array
+          description: Sorted by name.
+          items:
+            $ref: "#/components/schemas/TaskReply"
+        times:
+          type:
+          - array
+          - "null"
+          description: "With steps=true: when each step ends, in seconds since 1970,\
+            \ oldest first."
+          items:
+            type: integer
+            format: int64
     TokenExplanation:
       type: object
       properties:
