@@ -45,6 +45,9 @@ final class Browser implements AutoCloseable {
     /** Where screenshots are left, to be looked at. */
     private static final Path SCREENS = Path.of("target", "console-screens");
 
+    /** This build has the same engine as the whole browser, but does not start or draw the browser's own windows. */
+    private static final String CHROMIUM = "chromium-headless-shell";
+
     private static final List<String> PLACES = List.of("/usr/bin/", "/usr/local/bin/", "/usr/lib/chromium/");
 
     private final ChromeDriver driver;
@@ -55,9 +58,9 @@ final class Browser implements AutoCloseable {
         this.address = address;
     }
 
-    /** Skips the test, with the reason, where there is no Chromium (Debian's packages chromium and chromium-driver). */
+    /** Skips the test, with the reason, where there is no Chromium (Debian's packages chromium-headless-shell and chromium-driver). */
     static void requireChromium() {
-        assumeTrue(program("chromium").isPresent(), "skipped: the package chromium is not installed");
+        assumeTrue(program(CHROMIUM).isPresent(), "skipped: the package " + CHROMIUM + " is not installed");
         assumeTrue(program("chromedriver").isPresent(), "skipped: the package chromium-driver is not installed");
     }
 
@@ -70,9 +73,8 @@ final class Browser implements AutoCloseable {
 
     static Browser open(int port) {
         var options = new ChromeOptions();
-        options.setBinary(program("chromium").orElseThrow().toFile());
+        options.setBinary(program(CHROMIUM).orElseThrow().toFile());
         options.addArguments(
-                "--headless=new",
                 // In a container the sandbox of Chromium cannot be made; the page is our own.
                 "--no-sandbox",
                 "--disable-dev-shm-usage",
