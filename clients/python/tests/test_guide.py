@@ -89,13 +89,26 @@ def test_a_guide_for_one_task(tasks, capsys, page, output):
 
 
 def test_the_task_with_its_own_retries(keptlog_server, tasks, capsys):
-    execute(blocks("failed-jobs.md")[0].replace(": ...", ": raise KeyError(customer)"), vars(tasks))
+    execute(blocks("failed-jobs.md")[0].replace(": ...", ": raise ConnectionError(customer)"), vars(tasks))
 
-    job = tasks.charge.send("acme")
     keptlog_server.drain(tasks.reports)
 
-    assert job.status().state == "dead"
-    assert "acme was not charged: KeyError" in capsys.readouterr().out
+    assert tasks.job.status().state == "dead"
+    assert "acme was not charged: ConnectionError" in capsys.readouterr().out
+
+
+def test_the_hook_at_the_send_and_the_inline_mode(tasks):
+    tenants = []
+
+    @tasks.reports.around
+    def note_the_tenant(job):
+        tenants.append(job.headers["tenant"])
+        yield
+
+    execute(blocks("hooks.md")[0], vars(tasks))
+    execute(blocks("testing-tasks.md")[1], vars(tasks))
+
+    assert tenants == ["acme"]
 
 
 def test_the_recipe_for_an_admin_page(keptlog_server, tasks):
