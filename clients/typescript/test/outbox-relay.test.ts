@@ -5,12 +5,12 @@ import { hash } from "node:crypto";
 import { describe, test } from "node:test";
 import { context, metrics, trace } from "@opentelemetry/api";
 import { MeterProvider, MetricReader } from "@opentelemetry/sdk-metrics";
-import { NodeTracerProvider } from "@opentelemetry/sdk-trace-node";
 import { drain } from "keptlog/testing";
 import { api, eventually, inState, PATIENCE, SERVER } from "./support/fixture.js";
 import { inPackage, Program } from "./support/program.js";
 import { onlyOnce } from "./support/proxy.js";
 import { Shop } from "./support/shop.js";
+import { startTracing } from "./support/telemetry.js";
 
 void describe("the relay", { concurrency: 4 }, () => {
   test("sends the commits of its process without a sweep, and does not hold them up", async (t) => {
@@ -235,7 +235,7 @@ test("a job continues its sender's trace, and the gauges count the rows", async 
   }
   const reader = new Reader();
   metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
-  new NodeTracerProvider().register();
+  startTracing();
   const shop = await Shop.open(t);
   const { queue, ship } = await shop.process();
   const traced = queue.task("traced", () => trace.getSpanContext(context.active())?.traceId);

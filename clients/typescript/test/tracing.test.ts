@@ -3,13 +3,12 @@ import assert from "node:assert/strict";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { test } from "node:test";
 import { context, propagation, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
 import { Reject, Snooze } from "keptlog";
 import { drain } from "keptlog/testing";
 import { Fixture } from "./support/fixture.js";
+import { startTracing } from "./support/telemetry.js";
 
-const exporter = new InMemorySpanExporter();
-new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+const exporter = startTracing();
 
 function spanOf(name: string, id: string) {
   return exporter
