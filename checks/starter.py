@@ -8,7 +8,7 @@
 
 The service keeps its orders in PostgreSQL. While they flow, one run kills the server, and the service between its commits and their sends; the other
 kills a broker of a cluster. Each committed order must be stored exactly once and charged, no other may be, and only unpaid ones may keep a reminder.
-The first run also has examples/spring-boot-3, where the client must work and the starter must say what it needs.
+On Spring Boot 3, the starter must stop the guide's program and say what it needs.
 Build the jar before: mvn -DskipTests package. Needs Python 3.15, PostgreSQL's programs and about 3 GB of memory.
 After a failure, the logs stay in the directory it names.
 """
@@ -242,22 +242,6 @@ def free_port(first: int) -> int:
     raise OSError(f"No port from {first} to {first + 999} is free.")
 
 
-def use_spring_boot_3(outside: Path, url: str) -> None:
-    variables = {"KEPTLOG_CLIENT_URL": url, "KEPTLOG_CLIENT_USERNAME": USER, "KEPTLOG_CLIENT_PASSWORD": PASSWORD}
-    project = Path(shutil.copytree(TOP / "examples/spring-boot-3", outside / "shipping", ignore=shutil.ignore_patterns("target")))
-    command = [JAVA, *QUICK, "-jar", str(project / "target/shipping-1.jar")]
-    maven(project, "package", "-Dmaven.test.skip")
-    with Program(command, outside / "shipping.log", variables) as service:
-        service.wait("the order to be shipped", lambda: service.find("^shipped: 17"))
-
-    pom = project / "pom.xml"
-    pom.write_text(pom.read_text().replace(">keptlog-client<", ">keptlog-spring-boot-starter<"))
-    maven(project, "package", "-Dmaven.test.skip")
-    with Program(command, outside / "shipping-with-the-starter.log", variables) as service:
-        service.process.wait(WAIT_SECONDS)
-        require(service.find("^keptlog-spring-boot-starter needs Spring Boot 4"), f"The starter does not say what it needs in {service.log}.")
-
-
 def run_the_first_job_of_the_guide(outside: Path) -> None:
     """Builds the guide's first program with the guide's dependency alone, and runs it beside keptlog dev."""
     guide = (TOP / "docs/spring.md").read_text()
@@ -274,6 +258,16 @@ def run_the_first_job_of_the_guide(outside: Path) -> None:
         command = [JAVA, *QUICK, "-jar", str(project / "target/first-1.jar")]
         with Program(command, outside / "first.log", {"KEPTLOG_CLIENT_URL": f"http://127.0.0.1:{port}"}) as application:
             application.wait("the job's result", lambda: application.find("^5$"))
+    refuse_spring_boot_3(project)
+
+
+def refuse_spring_boot_3(project: Path) -> None:
+    pom = project / "pom.xml"
+    pom.write_text(re.sub(r"(starter-parent</artifactId>\s*<version>)[^<]*", r"\g<1>3.5.16", pom.read_text()))
+    maven(project, "clean", "package")
+    with Program([JAVA, *QUICK, "-jar", str(project / "target/first-1.jar")], project.parent / "boot-3.log", {}) as application:
+        application.process.wait(WAIT_SECONDS)
+        require(application.find("^keptlog-spring-boot-starter needs Spring Boot 4"), f"The starter does not say what it needs in {application.log}.")
 
 
 def kill_the_server_and_the_service(project: Path, databases: Database) -> None:
@@ -303,7 +297,6 @@ def kill_the_server_and_the_service(project: Path, databases: Database) -> None:
         shop.order(until="committed: order")
         start("server-2.log")
         shop.verify(url)
-        use_spring_boot_3(project.parent, url)
 
 
 def kill_a_broker(project: Path, databases: Database) -> None:

@@ -41,8 +41,7 @@ final class BootVersionCheck implements AutoConfigurationImportFilter {
         protected FailureAnalysis analyze(Throwable failure, TooOld cause) {
             return new FailureAnalysis(
                     cause.getMessage(),
-                    "Upgrade Spring Boot, or replace the starter by io.keptlog:keptlog-client, which works on 3.5."
-                            + " Keptlog's examples/spring-boot-3 shows how.",
+                    "Upgrade Spring Boot, or replace the starter by io.keptlog:keptlog-client, which needs no Spring.",
                     cause);
         }
     }
