@@ -178,6 +178,12 @@ public final class GroupAttention {
                 return ofDeadLetterQueue(lag.messages() + lag.jobs().scheduled(), itsSources);
             }
             String jobs = count(waiting, "job") + " waiting for up to " + span(lag.readyAgeMillis());
+            if (pausedUntil(group) != null) {
+                // A paused group needs no worker. But pauses can follow each other for ever, so a long wait is reported.
+                return lag.readyAgeMillis() < WAIT_MAX.toMillis()
+                        ? Optional.empty()
+                        : Optional.of(warning(Reason.BEHIND, jobs + ", and paused for a time"));
+            }
             if (lag.jobs().stalled() > 0 && lag.readyAgeMillis() >= WAIT_MAX.toMillis()) {
                 return Optional.of(
                         warning(Reason.BEHIND, jobs + ", because unfinished jobs fill max_in_flight_per_key"));

@@ -197,6 +197,15 @@ class GroupAttentionTest {
         assertThat(findingsAfter(0)).isEmpty();
     }
 
+    @Test
+    void aGroupNeedsNoWorkerWhileItIsPausedForATime() {
+        server.produce("a");
+        groups.pauseFor(GROUP, "10m");
+        assertThat(findingsAfter(2)).isEmpty();
+        assertThat(findingsAfter(4)).containsExactly("1 job waiting for up to 6 min, and paused for a time");
+        assertThat(findingsAfter(5)).containsExactly("no worker, and 1 job waiting for up to 11 min");
+    }
+
     // Reported elsewhere: zoolutions/pgbus #389.
     @Test
     void aRetryWaitsForAWorkerOnlyFromTheEndOfItsPause() {
