@@ -137,8 +137,22 @@ final class ClaimsThroughTwoBrokers {
         other.set("'paused': true").expect(204);
         await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> one.get().has("/paused", true));
         one.claim("").expect(204);
+        checkPauseForATime(first, second);
         checkNames(first, second);
         checkRepeatsAndHooks(first, second);
+    }
+
+    private static void checkPauseForATime(Client first, Client second) {
+        first.createTopic("work", "paused", 1, "replicated");
+        WorkGroup one = WorkGroup.create(first, Client.topic("work", "paused"), "'max_in_flight': 1");
+        WorkGroup other = one.fill("a").as(second);
+        String end = other.post("/pause", "{'duration': '1h'}").text("/paused_until");
+        await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> one.get().has("/paused_until", end));
+        one.post("/pause", "{'duration': '1ms'}").has("/paused_until", end);
+        List.of(one, other).forEach(through -> through.claim("").expect(204));
+
+        one.set("'paused': false").expect(204);
+        other.claim("wait=60s").expect(200);
     }
 
     private static void checkRepeatsAndHooks(Client first, Client second) {

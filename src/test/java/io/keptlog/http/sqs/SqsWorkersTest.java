@@ -8,6 +8,7 @@ import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.CeleryTasks;
 import io.keptlog.system.harness.Reply;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -77,6 +78,17 @@ class SqsWorkersTest extends SqsFixture {
                 .has("/tasks/0/name", "ocr")
                 .has("/tasks/0/failed", 1)
                 .has("/tasks/0/done", 1));
+    }
+
+    @Test
+    void aWaitingReceiverGetsItsMessageWhenAPauseEnds() {
+        sqs.on("jobs", "SendMessage", "'MessageBody': 'hello'").expect(200);
+        String end = root.post(stream + "/topics/jobs/consumer-groups/jobs/pause", "{'duration': '300ms'}")
+                .text("/paused_until");
+
+        sqs.on("jobs", "ReceiveMessage", "'WaitTimeSeconds': 20").has("/Messages/0/Body", "hello");
+
+        assertThat(Instant.now()).isAfterOrEqualTo(Instant.parse(end));
     }
 
     @Test
