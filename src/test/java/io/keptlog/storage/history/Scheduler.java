@@ -3,6 +3,7 @@ package io.keptlog.storage.history;
 
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.PriorityQueue;
@@ -19,6 +20,7 @@ public final class Scheduler {
     private static final MethodHandle NEW_THREAD =
             internal("ThreadBuilders", "newVirtualThread", Executor.class, String.class, int.class, Runnable.class);
     private static final MethodHandle UNBLOCK = internal("VirtualThread", "unblock");
+    private static final VarHandle BLOCK_PERMIT = flagOfVirtualThreads("blockPermit");
 
     /** The process that runs now; one at a time in each class loader. */
     private static @Nullable Scheduler current;
@@ -84,6 +86,15 @@ public final class Scheduler {
         }
     }
 
+    private static VarHandle flagOfVirtualThreads(String name) {
+        try {
+            Class<?> type = Class.forName("java.lang.VirtualThread");
+            return MethodHandles.privateLookupIn(type, MethodHandles.lookup()).findVarHandle(type, name, boolean.class);
+        } catch (ReflectiveOperationException e) {
+            throw new ExceptionInInitializerError(e);
+        }
+    }
+
     /** A thread of this process, not started. */
     public Thread thread(Runnable task) {
         try {
@@ -133,6 +144,8 @@ public final class Scheduler {
             Runnable next = continuation;
             continuation = null;
             waitsForMonitor = false;
+            // The JDK's own thread may have left a permit from the last wait, which would end the next wait at once.
+            BLOCK_PERMIT.setVolatile(thread, false);
             next.run();
             if (thread.getState() == Thread.State.BLOCKED) {
                 waitsForMonitor = true;
