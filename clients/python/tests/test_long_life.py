@@ -6,6 +6,7 @@ import collections
 import contextlib
 import json
 import logging
+import os
 import socket
 import subprocess
 import threading
@@ -141,3 +142,27 @@ def test_records_name_their_job_and_each_try_has_a_line(queue, caplog):
     assert [(one.get("keptlog_job"), one.get("keptlog_task")) for one in own] == [(job.id, "fail")] * 3 + [(None, None)]
     ends = [line.split()[-2] for line in caplog.messages if line.startswith("A try has ended")]
     assert ends == ["outcome=failed", "outcome=dead", "outcome=put_off"]
+
+
+@pytest.mark.parametrize("status", [404, 401])
+def test_a_new_process_goes_on_through_a_fault_that_would_end_a_starting_worker(proxy, tmp_path, status):
+    queue, gate = keptlog.Queue("leaky", max_deliveries=2), tmp_path / "gate"
+    first = queue.send("wait_for", {"file": str(gate)})
+    claimed, refused = [], []
+
+    def rule(request):
+        # Only the second process asks for a job again, or looks for the queue again.
+        if claimed and len(refused) < 3 and "/declare" not in request.path and b'"extend"' not in request.body:
+            refused.append(request)
+            return status
+        if "slots=" in request.path:
+            claimed.append(request)
+        return None
+
+    proxy.rule = rule
+    with worker("--max-jobs-per-process=1", env=os.environ | {"KEPTLOG_CLIENT_URL": proxy.url}) as command:
+        eventually(lambda: len(refused) == 3 or command.poll() is not None)
+        assert command.poll() is None
+        second = queue.send("leak", {"mebibytes": 0}).result(PATIENCE)
+        gate.touch()
+        assert first.result(PATIENCE)[0] != second

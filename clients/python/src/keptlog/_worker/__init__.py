@@ -7,7 +7,7 @@ crashes cannot keep the consumer from extending, reporting and returning jobs.
 
     consumer          _consumer (a job's whole path), _state (what it remembers), _requests (calls and their retries),
                       _isolation (jobs that must run alone), _setup (options and schedules), _seats (when a process is
-                      replaced), _health (the probe)
+                      replaced), _connections (what it hands on), _health (the probe)
     handler threads   _handlers (the threads and their event loop), _delivery (hooks, the handler and `on_dead`)
     both              _queues (what they know of a queue), _outcomes (how a try ends), _channel (their messages)
     entries           _threads (`work` and `drain`), _supervisor, _child and _reload (the command), _arguments,

@@ -23,12 +23,14 @@ _in_use_lock = threading.Lock()
 
 @dataclasses.dataclass
 class ServerView:
-    """What the server has answered to the latest declaration of a queue."""
+    """What the server has answered about a queue. All processes of the worker command share it."""
 
     options: Mapping[str, str] = dataclasses.field(default_factory=dict)
     task_defaults: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """What the queue does not enforce, so that the worker must."""
     repeat_after: float = 15
+    has_accepted_work: bool = False
+    """Whether a call for jobs has succeeded. From then on, a refusal no longer counts as one at the start."""
 
 
 @dataclasses.dataclass(frozen=True, eq=False)

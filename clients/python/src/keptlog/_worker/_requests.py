@@ -78,7 +78,8 @@ class Requests:
             _log_refusals(reply["refused"], reports)
         if self._is_away:
             log.info("The server answers again.")
-        self._backoff, self._starting_until, self._is_away, self._refused_since = Backoff(), 0, False, None
+        self._backoff, self._is_away, self._refused_since = Backoff(), False, None
+        self._queue.server.has_accepted_work = True
         return reply
 
     def pause_after(self, error: RequestFailed, has_only_claimed: bool) -> float:
@@ -89,7 +90,8 @@ class Requests:
         now, is_outage = time.monotonic(), error.transient or (error.status or 0) >= 500
         if not has_only_claimed and _is_final(error):
             return 0
-        if has_only_claimed and not is_outage and now < self._starting_until:
+        is_starting = not self._queue.server.has_accepted_work and now < self._starting_until
+        if has_only_claimed and not is_outage and is_starting:
             raise error
         if is_outage or error.code == "tls_failed" or error.field == "exp":
             self._refused_since = None

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from ._connections import Connection
     from ._state import QueueState
 
 
@@ -25,6 +26,8 @@ class Seat:
     max_memory_bytes: float = math.inf
     leaving: dict[object, Sequence[QueueState]] = dataclasses.field(default_factory=dict)
     """The queues of each consumer whose process has reached a limit. Other consumers read them without its lock."""
+    connections: dict[int, Connection] = dataclasses.field(default_factory=dict)
+    """The connection of each queue, by the queue's number."""
 
     def taken_by_leaving(self, queue_number: int | None = None) -> int:
         """Returns the threads that the leaving processes still use, for one queue or for all."""

@@ -23,16 +23,16 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from typing import Any, NoReturn
 
-from .._client import Client
 from .._errors import KeptlogError
 from .._job_logs import CommandFormatter
 from .._remote import RemoteQueue
 from .._schedules import Schedule
 from .._task_options import TaskLimits
-from .._transport import REQUEST_SECONDS, log
+from .._transport import log
 from ._arguments import option_names, thread_count
 from ._channel import ALIVE, ANSWER, ASK, LOG, READY, Channel
 from ._child import EXIT_SECONDS, SOCKETS_VARIABLE
+from ._connections import Connection
 from ._consumer import Consumer
 from ._file_limit import raise_file_limit
 from ._health import Health
@@ -49,7 +49,6 @@ _FAILED_STARTS_MAX = 3
 _RETIRING_MAX = 3
 # A child writes several times a second, unless a handler holds the interpreter's lock.
 _BLOCKED_SECONDS = 1
-_SECRET_SECONDS = 0.25
 _UNHEARD_RECORDS_MAX = 1_000
 
 
@@ -272,7 +271,7 @@ class _Child:
         os.environ.update(description["variables"])
         os.chdir(description["directory"])
         log.setLevel(description["log_level"])
-        return [self._queue(number, queue) for number, queue in enumerate(description["queues"])]
+        return [self._queue(*numbered, description["variables"]) for numbered in enumerate(description["queues"])]
 
     def exit_text(self, wait: float = 0) -> str | None:
         with contextlib.suppress(subprocess.TimeoutExpired):
@@ -310,14 +309,14 @@ class _Child:
                         (question.set_exception if isinstance(answer, Exception) else question.set_result)(answer)
         self._heard_at = -math.inf
 
-    def _queue(self, number: int, described: Any) -> WorkerQueue:
+    def _queue(self, number: int, described: Any, variables: object) -> WorkerQueue:
         """Rebuilds a queue. A function cannot leave the child, so the child is asked to call it."""
 
         def tasks(limits_by_name: dict[str, Any]) -> dict[str, Any]:
             return {name: types.SimpleNamespace(_limits=TaskLimits(*limits)) for name, limits in limits_by_name.items()}
 
-        secrets = {name: _secret(functools.partial(self._ask, number, name)) for name in described["functions"]}
-        transport = Client(**described["client"] | secrets)._transport()
+        connection = self.seat.connections.setdefault(number, Connection())
+        transport = connection.take_over(described, variables, functools.partial(self._ask, number))
         return WorkerQueue(
             RemoteQueue(transport, described["stream"], described["name"], described["options"]),
             described["options"],
@@ -331,30 +330,6 @@ class _Child:
         question = self._questions[id] = Future()
         self.control.write((ASK, (id, queue_number, setting)))
         return question
-
-
-def _secret(ask: Callable[[], Future[Any]]) -> Callable[[], str]:
-    """Stands in for a function of the child. While the child is blocked or dead, it returns the last value."""
-    lock = threading.Lock()
-    question: Future[str] | None = None
-    last: str | None = None
-
-    def get() -> str:
-        nonlocal question, last
-        with lock:
-            current = question = question or ask()
-        try:
-            last = current.result(REQUEST_SECONDS if last is None else _SECRET_SECONDS)
-        except TimeoutError:
-            if last is None:
-                raise
-        finally:
-            with lock:
-                if question is current and current.done():
-                    question = None
-        return last
-
-    return get
 
 
 class _ChildLog(logging.Handler):
