@@ -41,7 +41,7 @@
     <progressbar.version>0.10.2</progressbar.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <aws-sdk.version>2.61.10</aws-sdk.version>
-    <iggy.version>0.8.0</iggy.version>
+    <iggy.version>0.9.0</iggy.version>
     <jmh.version>1.37</jmh.version>
     <!-- Of managed-ledger, and of the BookKeeper that it brings. -->
     <pulsar.version>5.0.1</pulsar.version>
@@ -436,7 +436,7 @@
     <dependency>
       <groupId>at.yawk.lz4</groupId>
       <artifactId>lz4-java</artifactId>
-      <version>1.16.0</version>
+      <version>1.17.1</version>
     </dependency>
     <dependency>
       <groupId>com.github.luben</groupId>

@@ -49,7 +49,7 @@
     <httpcore5.version>5.4.4</httpcore5.version>
     <jackson.version>3.1.10</jackson.version>
     <jspecify.version>1.0.1</jspecify.version>
-    <lz4.version>1.16.0</lz4.version>
+    <lz4.version>1.17.1</lz4.version>
     <slf4j.version>2.0.20</slf4j.version>
     <zstd.version>1.6.0-3</zstd.version>
     <error-prone.version>2.53.0</error-prone.version>

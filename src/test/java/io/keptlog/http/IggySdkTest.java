@@ -10,6 +10,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.math.BigInteger;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -45,8 +46,11 @@ import org.apache.iggy.message.HeaderValue;
 import org.apache.iggy.message.Message;
 import org.apache.iggy.message.Partitioning;
 import org.apache.iggy.message.PollingStrategy;
+import org.apache.iggy.system.OptionsScope;
 import org.apache.iggy.topic.CompressionAlgorithm;
+import org.apache.iggy.topic.Durability;
 import org.apache.iggy.topic.TopicDetails;
+import org.apache.iggy.topic.TopicOptions;
 import org.apache.iggy.user.GlobalPermissions;
 import org.apache.iggy.user.Permissions;
 import org.apache.iggy.user.StreamPermissions;
@@ -56,7 +60,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.test.web.server.LocalServerPort;
 
-/** The unmodified Java client of Apache Iggy 0.8.0, over a real port. */
+/** The unmodified Java client of Apache Iggy 0.9.0, over a real port. */
 @ServerTest
 class IggySdkTest {
     /** The client itself refuses these over HTTP, because they belong to connections. */
@@ -65,6 +69,8 @@ class IggySdkTest {
             "ConsumerGroupsClient.joinConsumerGroup(StreamId, TopicId, ConsumerId)",
             "ConsumerGroupsClient.leaveConsumerGroup(Long, Long, Long)",
             "ConsumerGroupsClient.leaveConsumerGroup(StreamId, TopicId, ConsumerId)",
+            "ConsumerGroupsClient.syncConsumerGroup(Long, Long, Long)",
+            "ConsumerGroupsClient.syncConsumerGroup(StreamId, TopicId, ConsumerId)",
             "SystemClient.getMe()");
 
     private static final BigInteger NEVER = BigInteger.ONE.shiftLeft(64).subtract(BigInteger.ONE);
@@ -99,14 +105,7 @@ class IggySdkTest {
     }
 
     private static TopicDetails createTopic(TopicsClient topics, StreamId stream, long partitions, String name) {
-        return topics.createTopic(
-                stream,
-                partitions,
-                CompressionAlgorithm.None,
-                BigInteger.ZERO,
-                BigInteger.ZERO,
-                Optional.empty(),
-                name);
+        return topics.createTopic(stream, partitions, CompressionAlgorithm.None, BigInteger.ZERO, BigInteger.ZERO, name);
     }
 
     // --- every call ---
@@ -153,6 +152,7 @@ class IggySdkTest {
             assertThatThrownBy(() -> client.streams().getStreams()).isInstanceOf(IggyException.class);
         }
         Set<String> all = Arrays.stream(IggyBaseClient.class.getMethods())
+                .filter(group -> group.getReturnType().isInterface())
                 .flatMap(group -> Arrays.stream(group.getReturnType().getMethods()))
                 .map(IggySdkTest::describe)
                 .collect(Collectors.toCollection(TreeSet::new));
@@ -169,6 +169,9 @@ class IggySdkTest {
         assertThat(system.getStats().iggyServerVersion()).isEqualTo("0.8.0");
         long id = system.getClients().getFirst().clientId();
         assertThat(system.getClient(id).transport()).isEqualTo("http");
+        assertThat(system.getClusterMetadata().nodes()).hasSize(1);
+        assertThat(system.describeOptions(OptionsScope.Topic))
+                .anyMatch(option -> option.key().equals("durability"));
         notOverHttp(system::getMe);
     }
 
@@ -187,20 +190,23 @@ class IggySdkTest {
 
     private static void topics(TopicsClient topics, long stream) {
         StreamId byId = StreamId.of(stream);
-        long id = topics.createTopic(
-                        stream, 1L, CompressionAlgorithm.None, BigInteger.ZERO, BigInteger.ZERO, Optional.empty(), "a")
+        long id = topics.createTopic(stream, 1L, CompressionAlgorithm.None, BigInteger.ZERO, BigInteger.ZERO, "a")
                 .id();
-        topics.createTopic(byId, 1L, CompressionAlgorithm.Gzip, NEVER, NEVER, Optional.of((short) 1), "b");
+        topics.createTopic(byId, 1L, CompressionAlgorithm.Gzip, NEVER, NEVER, "b");
         assertThat(topics.getTopics(stream)).extracting(t -> t.name()).containsExactly("a", "b");
         assertThat(topics.getTopics(byId)).hasSize(2);
         assertThat(topics.getTopic(byId, TopicId.of("b")))
                 .hasValueSatisfying(t -> assertThat(t.compressionAlgorithm()).isEqualTo(CompressionAlgorithm.Gzip));
         BigInteger week = BigInteger.valueOf(604_800_000_000L);
-        topics.updateTopic(stream, id, CompressionAlgorithm.Gzip, week, NEVER, Optional.empty(), "a2");
+        topics.updateTopic(stream, id, CompressionAlgorithm.Gzip, week, NEVER, "a2");
         assertThat(topics.getTopic(stream, id).orElseThrow().messageExpiry()).isEqualTo(week);
         TopicId byName = TopicId.of("a2");
-        topics.updateTopic(
-                byId, byName, CompressionAlgorithm.None, BigInteger.ZERO, NEVER, Optional.of((short) 1), "a");
+        topics.updateTopic(byId, byName, CompressionAlgorithm.None, BigInteger.ZERO, NEVER, "a");
+        var persisted = TopicOptions.builder().durability(Durability.PERSISTED).build();
+        TopicDetails synced = topics.createTopic(byId, 1L, CompressionAlgorithm.None, NEVER, NEVER, "c", persisted);
+        assertThat(synced.options().get("durability").asString()).isEqualTo("persisted");
+        topics.updateTopic(byId, TopicId.of("c"), CompressionAlgorithm.None, NEVER, NEVER, "c2", Map.of());
+        topics.deleteTopic(byId, TopicId.of("c2"));
         topics.deleteTopic(stream, id);
         topics.deleteTopic(byId, TopicId.of("b"));
         assertThat(topics.getTopics(stream)).isEmpty();
@@ -221,7 +227,10 @@ class IggySdkTest {
         TopicId topicId = TopicId.of(topic);
         Partitioning first = Partitioning.partitionId(0L);
         messages.sendMessages(stream, topic, first, List.of(Message.of("one")));
-        messages.sendMessages(streamId, topicId, first, List.of(Message.of("two")));
+        assertThat(messages.sendMessages(streamId, topicId, first, List.of(Message.of("two")))
+                        .confirmations())
+                .extracting(confirmation -> confirmation.baseOffset())
+                .containsExactly(BigInteger.ONE);
         assertThat(messages.pollMessages(stream, topic, Optional.of(0L), 1L, PollingStrategy.first(), 10L, false)
                         .messages())
                 .hasSize(2);
@@ -246,6 +255,8 @@ class IggySdkTest {
         notOverHttp(() -> groups.joinConsumerGroup(streamId, topicId, second));
         notOverHttp(() -> groups.leaveConsumerGroup(stream, topic, first));
         notOverHttp(() -> groups.leaveConsumerGroup(streamId, topicId, second));
+        notOverHttp(() -> groups.syncConsumerGroup(stream, topic, first));
+        notOverHttp(() -> groups.syncConsumerGroup(streamId, topicId, second));
         groups.deleteConsumerGroup(stream, topic, first);
         groups.createConsumerGroup(stream, topic, "third");
         groups.deleteConsumerGroup(streamId, topicId, ConsumerId.of("third"));
@@ -271,6 +282,10 @@ class IggySdkTest {
     }
 
     private static void tokens(PersonalAccessTokensClient tokens, UsersClient users) {
+        tokens.createPersonalAccessToken("for-a-day", Duration.ofDays(1));
+        assertThat(tokens.getPersonalAccessTokens())
+                .anyMatch(t -> t.name().equals("for-a-day") && t.expiryAt().isPresent());
+        tokens.deletePersonalAccessToken("for-a-day");
         String text = tokens.createPersonalAccessToken("every-call", NEVER).token();
         assertThat(tokens.getPersonalAccessTokens())
                 .anyMatch(t -> t.name().equals("every-call") && t.expiryAt().isEmpty());
