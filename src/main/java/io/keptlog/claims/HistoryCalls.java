@@ -135,7 +135,9 @@ final class HistoryCalls {
             status = status.withBatch(machine.state().batches.count(call.offset(), total));
         }
         // Brokers of 0.9.0 do not know this part of a status.
-        return machine.changes.storesBegunJobs ? status.withWaiting(JobWaits.of(machine.state(), call, status)) : status;
+        return machine.changes.storesBegunJobs
+                ? status.withWaiting(JobWaits.of(machine.state(), call, status))
+                : status;
     }
 
     private JobStatus statusWithoutBatch(ClaimMachine machine, ClaimCall.FindJob call) {

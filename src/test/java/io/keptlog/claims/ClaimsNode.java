@@ -268,10 +268,11 @@ final class ClaimsNode implements AutoCloseable, GroupActions, DeadLetterActions
         try (var batch = new BatchBuilder(POOL, 1024)) {
             for (int i = 0; i < newKeys.size(); i++) {
                 String key = newKeys.get(i);
-                batch.attributes(new EventAttributes(null, null, task == null ? List.of() : List.of(TaskName.header(task)))
-                        .withKey(key == null ? null : key.getBytes(UTF_8))
-                        .withDeliverAt(newTimes.get(i))
-                        .withJobOptions(i == newKeys.size() - 1 ? ofLast : JobOptions.NONE));
+                batch.attributes(
+                        new EventAttributes(null, null, task == null ? List.of() : List.of(TaskName.header(task)))
+                                .withKey(key == null ? null : key.getBytes(UTF_8))
+                                .withDeliverAt(newTimes.get(i))
+                                .withJobOptions(i == newKeys.size() - 1 ? ofLast : JobOptions.NONE));
                 batch.begin();
                 batch.payload(new byte[10], 0, 10);
                 batch.end(0, 1, 0);

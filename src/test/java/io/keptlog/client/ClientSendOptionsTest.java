@@ -188,7 +188,8 @@ class ClientSendOptionsTest extends ClientFixture {
         jobs.send(new Act("fail"), SendOptions.maxDeliveries(50).withBackoff(Duration.ZERO));
         worker().drain(Drain.RETRIES);
         assertThat(seen).hasSize(10).endsWith("fail9 last", "dead");
-        assertThat(log).anyMatch(line -> line.startsWith("A job asks for 50 tries, but the queue default allows it only 9."));
+        assertThat(log)
+                .anyMatch(line -> line.startsWith("A job asks for 50 tries, but the queue default allows it only 9."));
     }
 
     @Test
@@ -227,7 +228,8 @@ class ClientSendOptionsTest extends ClientFixture {
 
         worker().logJobs(true).drain();
 
-        List<String> lines = log.stream().filter(line -> line.startsWith("A try")).toList();
+        List<String> lines =
+                log.stream().filter(line -> line.startsWith("A try")).toList();
         assertThat(lines.getFirst())
                 .matches("A try has ended: queue=default task=Act id=" + first.id()
                         + " delivery=1 outcome=done duration_ms=\\d+");
@@ -245,7 +247,10 @@ class ClientSendOptionsTest extends ClientFixture {
         assertThat(seen).containsExactly("pause1");
         assertThat(queue.counts().paused()).isTrue();
         assertThat(queue.counts().pausedUntil()).isAfter(Instant.now().plus(Duration.ofMinutes(50)));
-        assertThat(direct.admin().group(stream, "default", "default").orElseThrow().isPaused())
+        assertThat(direct.admin()
+                        .group(stream, "default", "default")
+                        .orElseThrow()
+                        .isPaused())
                 .isTrue();
 
         queue.resume();

@@ -182,8 +182,8 @@ class InlineJobsTest {
                 () -> client.newReader("s", "t").build().poll(Duration.ZERO),
                 () -> client.newWorker("s", "t", "g").start(seen::add));
 
-        assertThat(calls).allSatisfy(call -> assertThatIllegalStateException()
-                .isThrownBy(call)
-                .withMessageContaining("needs a server"));
+        assertThat(calls)
+                .allSatisfy(call ->
+                        assertThatIllegalStateException().isThrownBy(call).withMessageContaining("needs a server"));
     }
 }

@@ -69,8 +69,13 @@ class GroupTasksTest {
                 .has("/tasks/0/reasons/0/count", 2)
                 .has("/tasks/0/reasons/0/offset", 0);
         assertThat(one.at("/tasks")).hasSize(1);
-        assertThat(one.at("/tasks/0/steps")).hasSize(5).allMatch(list -> list.size() == one.at("/times").size());
-        assertThat(one.at("/tasks/0/steps/failed").valueStream().mapToLong(JsonNode::asLong).sum())
+        assertThat(one.at("/tasks/0/steps"))
+                .hasSize(5)
+                .allMatch(list -> list.size() == one.at("/times").size());
+        assertThat(one.at("/tasks/0/steps/failed")
+                        .valueStream()
+                        .mapToLong(JsonNode::asLong)
+                        .sum())
                 .isEqualTo(2);
         assertThat(figures(group, "?task=none").at("/tasks")).isEmpty();
 
@@ -113,11 +118,10 @@ class GroupTasksTest {
                 group("'order': 'none', 'rate_limit_per_key': '1/1h'").fill("a", "a", "a", "b");
         List.of(free, atLimit, keyAtLimit).forEach(group -> group.claim("").expect(200));
 
-        await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> assertThat(List.of(
-                                free, paused, withoutWorker, atLimit, keyAtLimit)
-                        .stream()
-                        .flatMap(group -> series(group, "keptlog_group_runnable_messages").stream())
-                        .map(line -> line.substring(line.lastIndexOf(' ') + 1)))
-                .containsExactly("3.0", "0.0", "2.0", "0.0", "1.0"));
+        await().atMost(Duration.ofSeconds(60))
+                .untilAsserted(() -> assertThat(List.of(free, paused, withoutWorker, atLimit, keyAtLimit).stream()
+                                .flatMap(group -> series(group, "keptlog_group_runnable_messages").stream())
+                                .map(line -> line.substring(line.lastIndexOf(' ') + 1)))
+                        .containsExactly("3.0", "0.0", "2.0", "0.0", "1.0"));
     }
 }

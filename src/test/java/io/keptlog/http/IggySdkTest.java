@@ -105,7 +105,8 @@ class IggySdkTest {
     }
 
     private static TopicDetails createTopic(TopicsClient topics, StreamId stream, long partitions, String name) {
-        return topics.createTopic(stream, partitions, CompressionAlgorithm.None, BigInteger.ZERO, BigInteger.ZERO, name);
+        return topics.createTopic(
+                stream, partitions, CompressionAlgorithm.None, BigInteger.ZERO, BigInteger.ZERO, name);
     }
 
     // --- every call ---

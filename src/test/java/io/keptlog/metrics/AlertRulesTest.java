@@ -112,7 +112,8 @@ class AlertRulesTest {
     }
 
     @Test
-    void theAutoscalerLeavesOutJobsThatWaitForALimitButKeepsAPodWhileJobsFinish(@TempDir Path directory) throws IOException {
+    void theAutoscalerLeavesOutJobsThatWaitForALimitButKeepsAPodWhileJobsFinish(@TempDir Path directory)
+            throws IOException {
         String example = Files.readString(Path.of(GUIDE)).split("```(yaml)?", -1)[1];
         String query = JSON.valueToTree(new Yaml().<Object>load(example))
                 .at("/spec/triggers/0/metadata/query")

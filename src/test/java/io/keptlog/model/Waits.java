@@ -32,7 +32,8 @@ final class Waits {
                         case "key_limit" -> job.message.key != null;
                         default -> true;
                     };
-            Set<String> allowed = CAUSES_BY_STATE.getOrDefault(shown.path("state").asString(), Set.of());
+            Set<String> allowed =
+                    CAUSES_BY_STATE.getOrDefault(shown.path("state").asString(), Set.of());
             Rule.STATE_IS_NO_GUESS.require(
                     fitsTheJob && allowed.contains(cause), "%s cannot wait for that: %s", job, shown);
         }
@@ -61,7 +62,9 @@ final class Waits {
         long first = shown.path("offset").asLong() - last.message.batch.size();
         Rule.LAST_JOB_FOLLOWS.require(
                 Set.copyOf(listed).size()
-                                == Math.min(LISTED_MAX, shown.path("batch").path(kind).asInt())
+                                == Math.min(
+                                        LISTED_MAX,
+                                        shown.path("batch").path(kind).asInt())
                         && listed.getFirst() >= first
                         && listed.getLast() < shown.path("offset").asLong(),
                 "%s lists other %s jobs than it counts: %s",

@@ -19,8 +19,8 @@ import tools.jackson.databind.JsonNode;
         description = "Shows how many jobs of each task are done, have failed and have died, and how long they take.",
         footer = "Example: keptlog group tasks tasks docs docs --task ocr")
 final class TasksCommand extends GroupCommand.Subcommand {
-    private static final Table TASKS = new Table(
-            "TASK", "DONE", "FAILED", "DIED", "PER-MINUTE", "FAILURES", "WAIT", "WAIT-P95", "RUN", "RUN-P95");
+    private static final Table TASKS =
+            new Table("TASK", "DONE", "FAILED", "DIED", "PER-MINUTE", "FAILURES", "WAIT", "WAIT-P95", "RUN", "RUN-P95");
     private static final Table REASONS = new Table("COUNT", "LATEST", "REASON");
 
     @Option(
@@ -67,8 +67,12 @@ final class TasksCommand extends GroupCommand.Subcommand {
                 task.path("done").asString(),
                 task.path("failed").asString(),
                 task.path("died").asString(),
-                String.format(Locale.ROOT, "%.2f", 60 * task.at("/recent/per_second").asDouble()),
-                String.format(Locale.ROOT, "%.1f%%", 100 * task.at("/recent/failure_share").asDouble()),
+                String.format(
+                        Locale.ROOT, "%.2f", 60 * task.at("/recent/per_second").asDouble()),
+                String.format(
+                        Locale.ROOT,
+                        "%.1f%%",
+                        100 * task.at("/recent/failure_share").asDouble()),
                 time(task.at("/wait/median_ms")),
                 time(task.at("/wait/p95_ms")),
                 time(task.at("/run/median_ms")),

@@ -312,14 +312,17 @@ public class TopicController {
             @Schema(example = "persisted") String value,
             @Schema(description = "string, bool, uint32 or uint64.", example = "string") String kind,
             boolean explicit,
-            @Schema(description = "Only for an option of a group that a worker's code or a definitions file has set: code or file.")
+            @Schema(
+                            description =
+                                    "Only for an option of a group that a worker's code or a definitions file has set: code or file.")
                     @JsonInclude(JsonInclude.Include.NON_NULL)
                     @Nullable
                     String declaredBy) {
         /** By key, in the order of GET /options. */
         public static Map<String, OptionReply> of(List<OptionValue> options) {
             Map<String, OptionReply> replies = new LinkedHashMap<>();
-            options.forEach(o -> replies.put(o.key(), new OptionReply(o.value(), o.kind(), o.explicit(), o.declaredBy())));
+            options.forEach(
+                    o -> replies.put(o.key(), new OptionReply(o.value(), o.kind(), o.explicit(), o.declaredBy())));
             return replies;
         }
     }

@@ -245,8 +245,7 @@ public class GroupController {
                                             schema = @Schema(implementation = PauseGroup.class))))
     @PostMapping(GROUP + "/pause")
     @ChecksExtras
-    PausedReply pauseConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group)
-            throws IOException {
+    PausedReply pauseConsumerGroup(HttpServletRequest http, @PathVariable("group_id") String group) throws IOException {
         GroupName name = name(http, group, AccessControl::cancelJobs);
         PauseGroup request = StrictBody.read(http, mapper, PauseGroup.class, List.of("duration"), List::of);
         Extras.refuseAll(http, NO_PARAMETERS);
@@ -341,8 +340,7 @@ public class GroupController {
                     @Nullable
                     String duration) {}
 
-    public record PausedReply(
-            @Schema(description = "When the pause ends.", format = "date-time") String pausedUntil) {}
+    public record PausedReply(@Schema(description = "When the pause ends.", format = "date-time") String pausedUntil) {}
 
     public record ResetGroup(
             @Schema(

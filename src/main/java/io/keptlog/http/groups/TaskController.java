@@ -161,7 +161,9 @@ class TaskController {
         }
     }
 
-    @Schema(description = "With steps=true: lists as long as times. A mean is null if nothing was measured in its step.")
+    @Schema(
+            description =
+                    "With steps=true: lists as long as times. A mean is null if nothing was measured in its step.")
     record TaskSteps(
             List<Long> done,
             List<Long> failed,
@@ -183,7 +185,9 @@ class TaskController {
         }
     }
 
-    @Schema(description = "Reasons that differ only in numbers or ids count as one. The other members describe the latest.")
+    @Schema(
+            description =
+                    "Reasons that differ only in numbers or ids count as one. The other members describe the latest.")
     record TaskReason(
             String reason,
             long count,

@@ -376,7 +376,8 @@ final class WorkBody {
     }
 
     private long readOffset(String name) {
-        boolean fits = parser.currentToken() == JsonToken.VALUE_NUMBER_INT && parser.getStringLength() <= OFFSET_DIGITS_MAX;
+        boolean fits =
+                parser.currentToken() == JsonToken.VALUE_NUMBER_INT && parser.getStringLength() <= OFFSET_DIGITS_MAX;
         long offset = fits ? parser.getLongValue() : -1;
         if (offset < 0) {
             throw invalid(name, "'" + name + "' takes only the offsets of a claim's jobs.");

@@ -24,7 +24,6 @@ import io.keptlog.service.workers.WorkerCounts;
 import io.keptlog.storage.Catalog;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -179,7 +178,8 @@ public final class GroupAttention {
             }
             String jobs = count(waiting, "job") + " waiting for up to " + span(lag.readyAgeMillis());
             if (pausedUntil(group) != null) {
-                // A paused group needs no worker. But pauses can follow each other for ever, so a long wait is reported.
+                // A paused group needs no worker. But pauses can follow each other for ever, so a long wait is
+                // reported.
                 return lag.readyAgeMillis() < WAIT_MAX.toMillis()
                         ? Optional.empty()
                         : Optional.of(warning(Reason.BEHIND, jobs + ", and paused for a time"));

@@ -34,8 +34,8 @@ class ManyJobsCodecTest {
     void theyArriveAsTheyWereSent() {
         long[] offsets = {3, 1L << 40};
         var label = new JobLabel(new UUID(-1, 2), 3, "resize");
-        var done =
-                new JobStatus(null, JobEnd.DONE, false, 5, new JobResult(7, new byte[] {'1'}), null, null, null, label, null);
+        var done = new JobStatus(
+                null, JobEnd.DONE, false, 5, new JobResult(7, new byte[] {'1'}), null, null, null, label, null);
 
         assertArrives(new ClaimCall.AwaitEnds(offsets, 500, -9), offsets);
         assertArrives(new ClaimCall.KeepResults(1, 2, true), new NeededResults(2, null));

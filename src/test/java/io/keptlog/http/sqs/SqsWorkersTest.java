@@ -73,11 +73,11 @@ class SqsWorkersTest extends SqsFixture {
                 .expect(200);
 
         // A background step may have ended the visibility, and counts that after it has let the receive in.
-        await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> root.get(
-                        stream + "/topics/jobs/consumer-groups/jobs/tasks")
-                .has("/tasks/0/name", "ocr")
-                .has("/tasks/0/failed", 1)
-                .has("/tasks/0/done", 1));
+        await().atMost(Duration.ofSeconds(20))
+                .untilAsserted(() -> root.get(stream + "/topics/jobs/consumer-groups/jobs/tasks")
+                        .has("/tasks/0/name", "ocr")
+                        .has("/tasks/0/failed", 1)
+                        .has("/tasks/0/done", 1));
     }
 
     @Test

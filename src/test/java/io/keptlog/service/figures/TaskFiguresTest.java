@@ -146,7 +146,8 @@ class TaskFiguresTest {
 
         server.catalog.deleteStream(id(0));
         figures.cleanUp();
-        assertThat(registry.find(QueueTally.Id.of(again.topic(), again.entry()))).isNull();
+        assertThat(registry.find(QueueTally.Id.of(again.topic(), again.entry())))
+                .isNull();
     }
 
     @Test

@@ -57,10 +57,7 @@ class JobTotalsTest {
                 "boot",
                 1 << 30,
                 LONG);
-        var router = new LocalClaims(
-                server.openLogs,
-                server.offsetStore::claims,
-                new ClaimCoordinator(environment));
+        var router = new LocalClaims(server.openLogs, server.offsetStore::claims, new ClaimCoordinator(environment));
         var lags = new PartitionLags(
                 server.catalogStore,
                 server.openLogs,

@@ -129,7 +129,8 @@ class ConsoleArchiveIT {
     }
 
     private static void purgesOnce(Browser browser, Client client) {
-        long id = client.createTopic("shop", "drafts", 1, "persisted").path("id").asLong();
+        long id =
+                client.createTopic("shop", "drafts", 1, "persisted").path("id").asLong();
         ConsoleStepsIT.purgeWithALostReply(browser, client, "/streams/0/topics/" + id, false);
         browser.button("dialog", "Cancel");
         browser.page("/archive");

@@ -325,9 +325,8 @@ class ConsoleBoardIT extends ConsoleFixture {
     void aUserWhoMayNotSeeQueuesIsNotToldThatThereAreNone() {
         WorkGroup group = newGroup(UNORDERED);
         String stream = group.topic().split("/")[2];
-        String user = client.newUser(
-                "{'global': {}, 'streams': {'%s': {'poll_messages': true, 'send_messages': true}}}"
-                        .formatted(client.get("/streams/" + stream).at("/id")));
+        String user = client.newUser("{'global': {}, 'streams': {'%s': {'poll_messages': true, 'send_messages': true}}}"
+                .formatted(client.get("/streams/" + stream).at("/id")));
         browser.logIn(user, "a word");
         browser.click("nav[aria-label=Main] a", "Queues");
         browser.awaitText(".empty", "No queues that you may see");

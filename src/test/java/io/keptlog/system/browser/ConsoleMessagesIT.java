@@ -324,7 +324,8 @@ class ConsoleMessagesIT extends ConsoleFixture {
     }
 
     private static long polls() {
-        return (Long) browser.run(
-                "return performance.getEntriesByType('resource').filter((one) => one.name.includes('/messages?')).length");
+        return (Long)
+                browser.run(
+                        "return performance.getEntriesByType('resource').filter((one) => one.name.includes('/messages?')).length");
     }
 }

@@ -157,7 +157,8 @@ final class Source {
             List<ClaimedJob> waiting = all.next();
             int partition = waiting.getFirst().claim.partition;
             int underWay = count(call -> !call.jobs.isEmpty() && call.jobs.getFirst().claim.partition == partition);
-            List<ClaimedJob> taken = underWay < REPORTS_AT_ONCE || worker.takesWholeClaims() ? take(waiting) : List.of();
+            List<ClaimedJob> taken =
+                    underWay < REPORTS_AT_ONCE || worker.takesWholeClaims() ? take(waiting) : List.of();
             if (waiting.isEmpty()) {
                 all.remove();
             }
