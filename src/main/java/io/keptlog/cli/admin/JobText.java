@@ -125,7 +125,7 @@ final class JobText {
         }
         return job.path("waits_for").asString("").equals(JobWait.Cause.KEY_LIMIT.wireName())
                 ? "It waits because its key is at its limit."
-                : "It waits for a worker.";
+                : "It waits for a worker, unless its group is paused or at a limit.";
     }
 
     private static String held(JsonNode job) {

@@ -293,7 +293,7 @@ public final class JobService {
      */
     public Outcome cancel(GroupName name, Selection selection, boolean dryRun, KeptlogException refusal) {
         Selection scheduled = selection.withState(JobState.SCHEDULED);
-        boolean allowed = selection.named == null || selection.state != null
+        boolean allowed = (selection.named == null || selection.state != null)
                 ? selection.state == JobState.SCHEDULED
                 : decide(name, Action.SKIP, scheduled, true).count >= decide(name, Action.SKIP, selection, true).count;
         if (!allowed) {
