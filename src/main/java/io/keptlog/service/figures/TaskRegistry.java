@@ -8,7 +8,6 @@ import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;
 import io.keptlog.domain.claims.TaskEvent;
 import io.keptlog.domain.claims.TaskTotals;
-import io.keptlog.service.figures.QueueTally.Id;
 import io.keptlog.service.figures.QueueTally.Names;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -41,7 +40,7 @@ public final class TaskRegistry implements TaskEvent.Listener {
     private final Supplier<CatalogState> catalog;
     private final InstantSource clock;
     private final int tasksMax;
-    private final Map<Id, QueueTally> queues = new ConcurrentHashMap<>();
+    private final Map<QueueTally.Id, QueueTally> queues = new ConcurrentHashMap<>();
 
     private record Place(QueueTally queue, String task, long usedAtMillis) {}
 
@@ -53,7 +52,7 @@ public final class TaskRegistry implements TaskEvent.Listener {
 
     @Override
     public void count(TopicEntry topic, GroupEntry group, int partitionId, List<TaskEvent> events) {
-        QueueTally queue = queues.computeIfAbsent(Id.of(topic, group), QueueTally::new);
+        QueueTally queue = queues.computeIfAbsent(QueueTally.Id.of(topic, group), QueueTally::new);
         synchronized (queue) {
             long nowMillis = clock.millis();
             for (TaskEvent event : events) {
@@ -71,7 +70,7 @@ public final class TaskRegistry implements TaskEvent.Listener {
     }
 
     @Nullable
-    QueueTally find(Id id) {
+    QueueTally find(QueueTally.Id id) {
         return queues.get(id);
     }
 
