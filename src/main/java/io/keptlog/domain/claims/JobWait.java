@@ -26,7 +26,7 @@ public record JobWait(
 
     public static final JobWait NONE = new JobWait(null, null, null, List.of(), List.of());
 
-    private static final int OWN_BYTES = 80;
+    private static final int OWN_BYTES = 32;
     private static final int OFFSET_BYTES = 24;
 
     /** Brokers send the names of the constants to each other. */
@@ -50,6 +50,7 @@ public record JobWait(
     }
 
     public int heapBytes() {
-        return OWN_BYTES + OFFSET_BYTES * (openInBatch.size() + failedInBatch.size());
+        int offsets = (behind == null ? 0 : 1) + (lastJob == null ? 0 : 1) + openInBatch.size() + failedInBatch.size();
+        return OWN_BYTES + OFFSET_BYTES * offsets;
     }
 }
