@@ -6,12 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.SqsClient;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.WebElement;
 
 /** Who gets into the console, as whom, and for how long. */
-@Tag("long")
 class ConsoleAccessIT extends ConsoleFixture {
     @Test
     void theTokenIsKeptForTheTabAndRevokedWhenSomebodyLogsOut() {

@@ -9,13 +9,11 @@ import io.keptlog.system.harness.Reply;
 import io.keptlog.system.harness.WorkGroup;
 import java.util.List;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 import org.openqa.selenium.WebElement;
 
 /** What a board, a search and a job's page say about jobs is true, and a list that is cut says so. */
-@Tag("long")
 class ConsoleBoardIT extends ConsoleFixture {
     private static final String EMAIL = "shop.billing.tasks.send_email";
     private static final String DIGEST = EMAIL + "_digest";

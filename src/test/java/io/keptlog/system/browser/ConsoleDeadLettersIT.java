@@ -11,12 +11,10 @@ import io.keptlog.system.harness.SqsClient;
 import java.time.Duration;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 
 /** The way back from a dead letter queue, whose letters are Celery's tasks. */
-@Tag("long")
 class ConsoleDeadLettersIT extends ConsoleFixture {
     private static final String STREAM = "/streams/laundry";
     private static final int LETTERS = 200;

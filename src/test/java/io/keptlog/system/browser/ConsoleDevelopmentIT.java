@@ -6,12 +6,10 @@ import io.keptlog.domain.DevelopmentMode;
 import io.keptlog.lifecycle.DevelopmentServer;
 import java.nio.file.Path;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.SpringApplication;
 
-@Tag("long")
 class ConsoleDevelopmentIT extends ConsoleFixture {
     @Test
     void theConsoleOfAServerForDevelopmentOpensWithoutALoginAndSaysSo(@TempDir Path data) {

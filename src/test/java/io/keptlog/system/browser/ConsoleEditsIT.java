@@ -5,11 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.WorkGroup;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Somebody else changes something while a form is open. Saving the form never undoes that. */
-@Tag("long")
 class ConsoleEditsIT extends ConsoleFixture {
     private static final String ALERT = "form [role=alert]";
     private static final String REVOKE_ALL = "{'permissions': {'global': {}}}";

@@ -8,13 +8,11 @@ import io.keptlog.system.harness.Client;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Keys, content types and the headers of events in the console. */
-@Tag("long")
 class ConsoleEventsIT extends ConsoleFixture {
     private static final String ENVELOPE = "application/vnd.keptlog.events+json";
     private static final String LONG_VALUE = "signature-".repeat(40);

@@ -11,7 +11,6 @@ import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.DynamicTest;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.openqa.selenium.WebElement;
 
@@ -19,7 +18,6 @@ import org.openqa.selenium.WebElement;
  * Presses every button that writes with a double click, and once more while the server has not answered. Each must send one request, and
  * each button on the way must open one dialog. The last step fails if the console has a writing call that no button here has reached.
  */
-@Tag("long")
 class ConsoleEveryButtonIT extends ConsoleFixture {
     private Network network;
 

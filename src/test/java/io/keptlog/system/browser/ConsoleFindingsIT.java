@@ -14,13 +14,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Every finding says what to do, and links to its page. */
-@Tag("long")
 class ConsoleFindingsIT extends ConsoleFixture {
     private static final JsonMapper JSON = JsonMapper.shared();
     private static final String BOARD = "#/groups/1/2/3";

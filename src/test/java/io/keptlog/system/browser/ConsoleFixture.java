@@ -16,9 +16,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** A server, a browser, and a stranger before each test. Skipped where there is no Chromium. */
+@Tag("long")
 @ResourceLock("browser")
 abstract class ConsoleFixture {
     /** An issuer of the shared server, which the login page does not offer. */

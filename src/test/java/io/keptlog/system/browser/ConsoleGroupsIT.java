@@ -8,12 +8,10 @@ import io.keptlog.system.harness.Await;
 import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 
 /** Consumer groups in the console. Names, keys and reasons look like markup, and must stay text. */
-@Tag("long")
 class ConsoleGroupsIT extends ConsoleFixture {
     private static final String MARKUP = "<img src=x>";
 

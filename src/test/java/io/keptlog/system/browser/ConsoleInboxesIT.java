@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.Client;
 import java.net.URI;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
 class ConsoleInboxesIT extends ConsoleFixture {
     @Test
     void anInboxIsCreatedShowsItsLastRefusalAndIsDeleted() {

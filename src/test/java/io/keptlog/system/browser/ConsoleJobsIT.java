@@ -13,12 +13,10 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /** The job board on the morning after a bug in a shop's billing. It leaves {@code job-board.png}; {@code -Dboard.seconds=100} fills the plot of its rates. */
-@Tag("long")
 class ConsoleJobsIT extends ConsoleFixture {
     private static final String NO_TAX_RATE =
             "No tax rate for country NO: table vat_rates has no row for it, so the invoice has no total";

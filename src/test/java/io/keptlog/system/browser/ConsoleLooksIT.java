@@ -16,7 +16,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.openqa.selenium.Keys;
 
 /** The console for every eye, hand and window: keyboard, themes, narrow windows, axe, and what a load costs. */
-@Tag("long")
 class ConsoleLooksIT extends ConsoleFixture {
     private static final int TRANSFER_MAX_BYTES = 500_000;
     private static final int FIRST_PAINT_MAX_MILLIS = 1_000;

@@ -8,12 +8,10 @@ import io.keptlog.system.harness.Client;
 import java.math.BigInteger;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 
 /** Messages in the console: producing, browsing, following, exact numbers, and text that stays text. */
-@Tag("long")
 class ConsoleMessagesIT extends ConsoleFixture {
     private static final String BIGGEST_ID =
             BigInteger.TWO.pow(128).subtract(BigInteger.ONE).toString();

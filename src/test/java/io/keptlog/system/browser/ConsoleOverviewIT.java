@@ -11,12 +11,10 @@ import io.keptlog.system.harness.WorkGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The overview lists what is wrong now, and the archive's page says more about it. */
-@Tag("long")
 class ConsoleOverviewIT extends ConsoleFixture {
     /** The replies are those of a cluster that has lost a broker. ConsoleClusterIT has the real one. */
     @Test

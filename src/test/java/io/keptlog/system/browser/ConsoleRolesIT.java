@@ -12,12 +12,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.WebElement;
 
 /** An administrator gives users roles on single queues and streams, and resets their passwords. */
-@Tag("long")
 class ConsoleRolesIT extends ConsoleFixture {
     /** What each role allows, in the words of {@link #allowed}. */
     private static final Map<String, String> ROLES = Map.of(

@@ -4,10 +4,8 @@ package io.keptlog.system.browser;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.system.harness.WorkGroup;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
 class ConsoleSchedulesIT extends ConsoleFixture {
     @Test
     void aScheduleIsCreatedOnItsTopicAndManagedOnItsGroup() {

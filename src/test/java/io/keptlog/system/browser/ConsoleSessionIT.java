@@ -3,11 +3,9 @@ package io.keptlog.system.browser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Whoever works stays logged in, whatever overtakes the renewal of the token. */
-@Tag("long")
 class ConsoleSessionIT extends ConsoleFixture {
     /** {@code holdBack(pattern, 'request' or 'reply')} stops the next such request at that point, and returns what lets it go on. */
     private static final String TOOLS =

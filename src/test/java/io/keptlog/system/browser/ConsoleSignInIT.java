@@ -8,12 +8,10 @@ import io.keptlog.system.harness.ServerProcess;
 import io.keptlog.system.harness.TestIssuer;
 import java.nio.file.Path;
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The console with a small issuer. checks/identity.py signs in at Keycloak. */
-@Tag("long")
 class ConsoleSignInIT extends ConsoleFixture {
     @Test
     void aPersonSignsInChoosesAUserAndStaysUntilTheIdentityIsRemoved(@TempDir Path data) {

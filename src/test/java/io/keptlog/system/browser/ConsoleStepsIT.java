@@ -10,7 +10,6 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -18,7 +17,6 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** A step acts only on what its user saw, and says what it has done, also after a colleague's step or a lost reply. */
-@Tag("long")
 class ConsoleStepsIT extends ConsoleFixture {
     private static final String ALERT = "dialog [role=alert]";
     private static final String IN_DOUBT = "It is not known whether the request succeeded.";

@@ -14,7 +14,6 @@ import io.keptlog.system.harness.WorkGroup;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.Keys;
 import org.openqa.selenium.WebElement;
@@ -22,7 +21,6 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** What support staff do in the console after a customer's complaint. Texts that look like markup must stay text. */
-@Tag("long")
 class ConsoleSupportIT extends ConsoleFixture {
     private static final String MARKUP = "<img src=x>";
     private static final String CUSTOMER = "Zoë & Co";

@@ -6,11 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.keptlog.system.browser.Browser.Axe;
 import io.keptlog.system.harness.Await;
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What people do in the console besides messages: deleting, offsets, recovery, the overview, a cluster. */
-@Tag("long")
 class ConsoleWorkIT extends ConsoleFixture {
     @Test
     void deletingAsksForTheName() {

@@ -11,11 +11,9 @@ import io.keptlog.system.harness.Client;
 import io.keptlog.system.harness.WorkGroup;
 import java.sql.SQLException;
 import java.time.Duration;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The job board shows who works, and why a job has failed. */
-@Tag("long")
 class ConsoleWorkersIT extends ConsoleFixture {
     @Test
     void theBoardListsTheWorkersAndShowsTheTraceOfAFailure() {
