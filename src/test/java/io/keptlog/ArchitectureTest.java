@@ -20,6 +20,7 @@ import com.tngtech.archunit.lang.SimpleConditionEvent;
 import com.tngtech.archunit.lang.syntax.elements.GivenClassesConjunction;
 import com.tngtech.archunit.library.dependencies.SliceAssignment;
 import com.tngtech.archunit.library.dependencies.SliceIdentifier;
+import io.keptlog.claims.state.Now;
 import io.keptlog.cluster.node.Node;
 import io.keptlog.config.ClusterConfiguration;
 import io.keptlog.config.FileStoreConfiguration;
@@ -413,6 +414,37 @@ class ArchitectureTest {
                 .should()
                 .beFreeOfCycles()
                 .check(product.that(JavaClass.Predicates.resideInAPackage("io.keptlog.cluster..")));
+    }
+
+    @Test
+    void eachPackageOfClaimsKnowsOnlyThoseBelowIt() {
+        String[] fromTheTop = Stream.of("", ".history", ".steps", ".rules", ".search", ".state")
+                .map(name -> "io.keptlog.claims" + name)
+                .toArray(String[]::new);
+        holds(classes().that().resideInAPackage("io.keptlog.claims..").should().resideInAnyPackage(fromTheTop));
+        for (int i = 1; i < fromTheTop.length; i++) {
+            holds(noClasses()
+                    .that()
+                    .resideInAPackage(fromTheTop[i])
+                    .should()
+                    .dependOnClassesThat()
+                    .resideInAnyPackage(Arrays.copyOf(fromTheTop, i)));
+        }
+    }
+
+    /** Their types are public only for the other packages of claims, which use them under the group's lock. */
+    @Test
+    void theInnerPackagesOfClaimsAreHiddenFromTheServer() {
+        holds(noClasses()
+                .that()
+                .resideOutsideOfPackage("io.keptlog.claims..")
+                .should()
+                .dependOnClassesThat(JavaClass.Predicates.resideInAnyPackage(
+                                "io.keptlog.claims.history",
+                                "io.keptlog.claims.rules",
+                                "io.keptlog.claims.search",
+                                "io.keptlog.claims.state")
+                        .and(DescribedPredicate.not(JavaClass.Predicates.equivalentTo(Now.class)))));
     }
 
     @Test

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.rules.CrashGuard;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.ClaimMemory;
+import io.keptlog.claims.steps.JobTimer;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.TaskCache;
+import io.keptlog.claims.steps.TaskCounter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;

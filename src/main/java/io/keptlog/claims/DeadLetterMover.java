@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.GroupPartition.Group;
-import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.GroupPartition.Group;
+import io.keptlog.claims.steps.GroupStatus;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.DeadLetterCopy;

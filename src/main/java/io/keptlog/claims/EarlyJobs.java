@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.rules.JobIntake;
+import io.keptlog.claims.state.Change;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.GroupStart;
+import io.keptlog.claims.steps.JobFetcher;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.ErrorCode;
@@ -82,7 +88,7 @@ final class EarlyJobs {
             try (Slice slice =
                     log.read(next, (int) Math.min(READ_MESSAGES, end - next), READ_BYTES, Visibility.TOPIC)) {
                 Slice.Gap gap = slice.gap();
-                if (gap != null && GroupStart.mayHaveHadJobs(start, gap)) {
+                if (gap != null && JobIntake.mayHaveHadJobs(start, gap)) {
                     lost += Math.min(end, gap.toOffset()) - next;
                 }
                 for (Slice.RecordRun run : slice.runs()) {

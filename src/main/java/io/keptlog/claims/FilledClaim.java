@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.Change.Claim;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Change.Claim;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.Reason;
 import io.keptlog.domain.claims.BatchCounts;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.state.RateLimiter;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.GroupPartition;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionSpec;

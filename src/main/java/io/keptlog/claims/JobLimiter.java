@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.rules.JobIntake;
+import io.keptlog.claims.state.JobCategory;
+import io.keptlog.claims.state.Page;
+import io.keptlog.claims.steps.ClaimMemory;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.GroupStatus;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
 import io.keptlog.domain.Deadline;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

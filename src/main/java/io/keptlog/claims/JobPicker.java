@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.Change.Round;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Change.Round;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.JobCategory;
+import io.keptlog.claims.state.KeyLines;
+import io.keptlog.claims.state.Window;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.JobFetcher;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -96,7 +103,7 @@ final class JobPicker {
         return (lines.isFair() && lookahead.advance(machine))
                 || (lines.limits.areOn()
                         && (lines.lineUp(lines.fresh, wanted.maxMessages())
-                                || lines.lineUp(lines.failing, Lookahead.JOBS_MAX)));
+                                || lines.lineUp(lines.failing, KeyLines.LOOKAHEAD_MAX)));
     }
 
     private Round advance(ClaimMachine machine, Round last) {

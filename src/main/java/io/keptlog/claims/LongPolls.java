@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.Window;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.claims.ClaimCall;

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.rules.JobIntake;
+import io.keptlog.claims.state.KeyLines;
+import io.keptlog.claims.steps.ClaimMemory;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.JobFetcher;
 import io.keptlog.domain.KeptlogException;
 import java.time.Duration;
 import org.slf4j.Logger;
@@ -11,8 +17,6 @@ import org.slf4j.LoggerFactory;
  * Use it only inside a step, which holds the group's lock.
  */
 final class Lookahead {
-    /** How many waiting jobs a fair group reads ahead in one partition. Keys beyond that many jobs are not seen yet. The jobs of keys at their limit do not count. */
-    static final int JOBS_MAX = 110_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(Lookahead.class);
     private static final long PATIENCE_MAX_MILLIS = 1_000;
@@ -52,7 +56,7 @@ final class Lookahead {
     /** Returns whether there is more to read. */
     private boolean read(ClaimMachine machine) {
         JobIntake intake = machine.intake;
-        if (machine.state().window.lines.lineUp(JOBS_MAX)) {
+        if (machine.state().window.lines.lineUp(KeyLines.LOOKAHEAD_MAX)) {
             return true;
         }
         if (machine.now().millis() < notBeforeMillis) {
@@ -61,8 +65,8 @@ final class Lookahead {
         try {
             return fetcher.readAhead(machine, () -> {
                 // Add the new jobs to the fair queues now, while their pages are still unpacked.
-                boolean unused = machine.state().window.lines.lineUp(JOBS_MAX);
-                return intake.backlog() - machine.state().window.lines.limitedJobs() < JOBS_MAX
+                boolean unused = machine.state().window.lines.lineUp(KeyLines.LOOKAHEAD_MAX);
+                return intake.backlog() - machine.state().window.lines.limitedJobs() < KeyLines.LOOKAHEAD_MAX
                         && intake.readingCanHelp()
                         && intake.nextOffset() < partition.log().status().visibleEnd();
             });

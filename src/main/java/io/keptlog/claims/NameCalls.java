@@ -2,8 +2,12 @@
 package io.keptlog.claims;
 
 import com.google.protobuf.ByteString;
-import io.keptlog.claims.StepExecutor.Caller;
-import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.JobName;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
+import io.keptlog.claims.steps.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.CurrentJob;
@@ -36,7 +40,7 @@ final class NameCalls {
                 machine -> machine.intake.nextOffset() < end && limiter.hasRoomToReadAhead());
         ByteString id = JobName.id(call.task(), call.name());
         return executor.step(Caller.READ_ONLY, deadline, machine -> {
-                    Job job = machine.names.current(id, JobFetcher.hash(call.key()));
+                    Job job = machine.names.current(id, Job.keyHash(call.key()));
                     return job == null ? CurrentJob.NONE : new CurrentJob(job.offset);
                 })
                 .result();

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.NameIndex;
+import io.keptlog.claims.steps.ClaimMemory;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.JobFetcher;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;

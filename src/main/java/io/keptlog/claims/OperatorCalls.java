@@ -1,8 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.StepExecutor.Caller;
-import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.claims.history.ReadAhead;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.rules.JobEnds;
+import io.keptlog.claims.search.JobSearch;
+import io.keptlog.claims.state.KeyLines;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.JobFetcher;
+import io.keptlog.claims.steps.RunningJobs;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
+import io.keptlog.claims.steps.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -30,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * Carries out what operators ask of a group in one partition: show its progress, and list, retry or skip its jobs.
  * Thread-safe.
  */
-final class OperatorCalls {
+final class OperatorCalls implements ReadAhead {
     private static final Logger LOG = LoggerFactory.getLogger(OperatorCalls.class);
     /** To count jobs, the group reads ahead in the log only until this many jobs are waiting for workers. */
     private static final int COUNTED_BACKLOG_MAX = 10_000;
@@ -105,16 +114,13 @@ final class OperatorCalls {
         return step.result();
     }
 
-    /**
-     * Returns whether the group is still reading offsets that only the carry log has. The number of carried messages
-     * cannot be computed from their offsets, so all of them must be read.
-     */
-    boolean readsCarried(ClaimMachine machine) {
+    @Override
+    public boolean readsCarried(ClaimMachine machine) {
         return machine.state().window.endOffset() < partition.log().status().firstOffset();
     }
 
-    /** Returns whether the group may read further merely to answer a question. */
-    boolean mayReadAhead(ClaimMachine machine) {
+    @Override
+    public boolean mayReadAhead(ClaimMachine machine) {
         return readsForCounts(machine) && limiter.hasRoomToReadAhead();
     }
 
@@ -299,13 +305,8 @@ final class OperatorCalls {
         return new Settled(step.result(), step.written().storedOffset(), 0, executor.await(step, deadline));
     }
 
-    /**
-     * Brings the group up to date: reads new messages while {@code wanted} holds, and checks which copies of dead
-     * letters are gone.
-     *
-     * @return whether the time ran out before all wanted messages were read
-     */
-    boolean refresh(Caller caller, Deadline deadline, Predicate<ClaimMachine> wanted) {
+    @Override
+    public boolean refresh(Caller caller, Deadline deadline, Predicate<ClaimMachine> wanted) {
         var reading = Deadline.inNanos(Math.min(READ_AHEAD_MAX_NANOS, deadline.remainingNanos() / 4));
         boolean more;
         do {
@@ -321,8 +322,8 @@ final class OperatorCalls {
         return more;
     }
 
-    /** Reads for a short time towards this offset, as far as a count would. Call it inside a step. */
-    void readTowards(ClaimMachine machine, long offset) {
+    @Override
+    public void readTowards(ClaimMachine machine, long offset) {
         if (machine.intake.nextOffset() <= offset) {
             boolean unused = readAhead(
                     Caller.READ_ONLY, machine, same -> machine.intake.nextOffset() <= offset && mayReadAhead(machine));

@@ -1,8 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.GroupPartition.Group;
-import io.keptlog.claims.StepExecutor.Caller;
+import io.keptlog.claims.history.BatchResults;
+import io.keptlog.claims.history.HistoryCalls;
+import io.keptlog.claims.history.ResultStore;
+import io.keptlog.claims.history.UnreadBatch;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.ClaimTable;
+import io.keptlog.claims.state.Now;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.ClaimMemory;
+import io.keptlog.claims.steps.GroupPartition;
+import io.keptlog.claims.steps.GroupPartition.Group;
+import io.keptlog.claims.steps.GroupStatus;
+import io.keptlog.claims.steps.JobFetcher;
+import io.keptlog.claims.steps.JobTimer;
+import io.keptlog.claims.steps.RunningJobs;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
+import io.keptlog.claims.steps.TaskCounter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Ending;
@@ -244,7 +260,7 @@ final class PartitionClaims {
         Now agedAt = executor.status().deliveriesAgedAt();
         Now now = environment.clock().get();
         return agedAt != null
-                && (Math.abs(now.wallSetSince(agedAt)) > ClaimMachine.CLOCK_SET_MILLIS
+                && (Math.abs(now.wallSetSince(agedAt)) > Now.CLOCK_SET_MILLIS
                         || now.millis() - agedAt.millis() > IDLE_MILLIS);
     }
 

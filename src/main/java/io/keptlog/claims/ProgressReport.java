@@ -1,6 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.rules.JobIntake;
+import io.keptlog.claims.search.JobStates;
+import io.keptlog.claims.search.LimitedKeys;
+import io.keptlog.claims.state.ClaimState;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.JobCategory;
+import io.keptlog.claims.state.Page;
+import io.keptlog.claims.state.Window;
 import io.keptlog.domain.claims.JobCounts;
 import io.keptlog.domain.claims.Progress;
 import io.keptlog.domain.claims.QueueCounts;

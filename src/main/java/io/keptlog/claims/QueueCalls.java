@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.StepExecutor.Caller;
-import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.Window;
+import io.keptlog.claims.steps.JobFetcher;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
+import io.keptlog.claims.steps.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability.Evidence;
 import io.keptlog.domain.claims.ClaimCall;

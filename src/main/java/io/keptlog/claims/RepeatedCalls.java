@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import com.google.common.hash.BloomFilter;
 import com.google.common.hash.Funnels;
+import io.keptlog.claims.steps.GroupPartition;
 import io.keptlog.domain.claims.ClaimCall;
 import java.util.LinkedHashMap;
 import java.util.Objects;

@@ -2,8 +2,13 @@
 package io.keptlog.claims;
 
 import com.google.common.primitives.Longs;
-import io.keptlog.claims.Change.Claim;
-import io.keptlog.claims.Window.PickRequest;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Change.Claim;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.JobCategory;
+import io.keptlog.claims.state.OffsetRanges;
+import io.keptlog.claims.state.Reason;
+import io.keptlog.claims.state.Window.PickRequest;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;

@@ -5,6 +5,7 @@ import com.google.common.collect.ImmutableRangeSet;
 import com.google.common.collect.Range;
 import com.google.common.collect.RangeSet;
 import com.google.common.collect.TreeRangeSet;
+import io.keptlog.claims.steps.GroupActions;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.PartitionRef;

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.JobCategory;
+import io.keptlog.claims.state.Window;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.DeadLetterCopy;
 import io.keptlog.domain.claims.Unfinished;

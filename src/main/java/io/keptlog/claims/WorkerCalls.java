@@ -1,9 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import io.keptlog.claims.ResultStore.NotKept;
-import io.keptlog.claims.StepExecutor.Caller;
-import io.keptlog.claims.StepExecutor.Step;
+import io.keptlog.claims.history.ResultStore;
+import io.keptlog.claims.rules.ClaimMachine;
+import io.keptlog.claims.rules.ReportRules;
+import io.keptlog.claims.rules.ReportRules.NotKept;
+import io.keptlog.claims.state.Change;
+import io.keptlog.claims.state.Job;
+import io.keptlog.claims.state.Window;
+import io.keptlog.claims.steps.JobFetcher;
+import io.keptlog.claims.steps.StepExecutor;
+import io.keptlog.claims.steps.StepExecutor.Caller;
+import io.keptlog.claims.steps.StepExecutor.Step;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;

@@ -2,11 +2,11 @@
 package io.keptlog.config;
 
 import io.keptlog.claims.ClaimCoordinator;
-import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.GroupActions;
-import io.keptlog.claims.JobTimer;
-import io.keptlog.claims.Now;
+import io.keptlog.claims.state.Now;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.GroupActions;
+import io.keptlog.claims.steps.JobTimer;
 import io.keptlog.domain.HeapBudget;
 import io.keptlog.domain.claims.Ending;
 import io.keptlog.domain.claims.TaskEvent;

@@ -2,8 +2,8 @@
 package io.keptlog.config;
 
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.JobTimer;
-import io.keptlog.claims.Now;
+import io.keptlog.claims.state.Now;
+import io.keptlog.claims.steps.JobTimer;
 import io.keptlog.domain.Stall;
 import io.keptlog.domain.Usage;
 import io.keptlog.domain.catalog.StreamEntry;

@@ -6,6 +6,10 @@ import static io.keptlog.domain.claims.ClaimCall.Decide.Action.SKIP;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.keptlog.claims.state.ClaimTable;
+import io.keptlog.claims.state.JobHistory;
+import io.keptlog.claims.state.SkipHistory;
+import io.keptlog.claims.steps.ClaimMemory;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.BatchCounts;

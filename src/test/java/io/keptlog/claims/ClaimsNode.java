@@ -4,6 +4,13 @@ package io.keptlog.claims;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.collect.Range;
+import io.keptlog.claims.state.Now;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.CopyState;
+import io.keptlog.claims.steps.DeadLetterActions;
+import io.keptlog.claims.steps.GroupActions;
+import io.keptlog.claims.steps.JobTimer;
+import io.keptlog.claims.steps.LetterOwner;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;

@@ -10,6 +10,11 @@ import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.REJECT;
 import static io.keptlog.domain.claims.ClaimCall.Release.Outcome.RETRY;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.claims.state.JobCodec;
+import io.keptlog.claims.steps.ClaimMemory;
+import io.keptlog.claims.steps.JobTimer;
+import io.keptlog.claims.steps.TaskCache;
+import io.keptlog.claims.steps.TaskCounter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.catalog.CatalogChange;

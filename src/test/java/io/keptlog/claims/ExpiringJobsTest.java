@@ -6,6 +6,7 @@ import static io.keptlog.domain.claims.ClaimCall.Decide.Action.SKIP;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.claims.state.ClaimTable;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;

@@ -9,6 +9,7 @@ import static io.keptlog.domain.claims.JobEnd.LOST;
 import static io.keptlog.domain.claims.JobEnd.SKIPPED;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.claims.state.JobHistory;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;

@@ -4,6 +4,9 @@ package io.keptlog.claims;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.springframework.test.util.ReflectionTestUtils.getField;
 
+import io.keptlog.claims.state.RateLimiter;
+import io.keptlog.claims.state.Window;
+import io.keptlog.claims.steps.ClaimMemory;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;
@@ -170,7 +173,7 @@ class KeyLimitsTest {
         for (Grant claim = node.claim(100); !claim.isEmpty(); claim = node.claim(100)) {
             served += node.ack(claim).messages();
         }
-        assertThat(served).isBetween(JobIntake.JOBS_MIN, 2_999);
+        assertThat(served).isBetween(Window.JOBS_MIN, 2_999);
         assertThat(node.progress().hindrance()).contains("new keys wait");
 
         for (int round = 0; round < 4; round++) {

@@ -10,6 +10,10 @@ import static org.mockito.Mockito.doReturn;
 import static org.mockito.Mockito.mock;
 import static org.mockito.Mockito.when;
 
+import io.keptlog.claims.state.Change;
+import io.keptlog.claims.state.JobHistory;
+import io.keptlog.claims.state.OffsetRanges;
+import io.keptlog.claims.state.SkipHistory;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;

@@ -3,6 +3,7 @@ package io.keptlog.claims;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.keptlog.claims.rules.ClaimMachine;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Decide.Action;

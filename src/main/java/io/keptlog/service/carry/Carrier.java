@@ -4,7 +4,7 @@ package io.keptlog.service.carry;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.google.common.primitives.Longs;
-import io.keptlog.claims.GroupStart;
+import io.keptlog.claims.steps.GroupStart;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;

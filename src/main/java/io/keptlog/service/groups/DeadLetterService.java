@@ -4,9 +4,9 @@ package io.keptlog.service.groups;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
-import io.keptlog.claims.CopyState;
-import io.keptlog.claims.DeadLetterActions;
-import io.keptlog.claims.LetterOwner;
+import io.keptlog.claims.steps.CopyState;
+import io.keptlog.claims.steps.DeadLetterActions;
+import io.keptlog.claims.steps.LetterOwner;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.ErrorCode;

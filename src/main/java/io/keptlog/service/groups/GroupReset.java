@@ -2,7 +2,7 @@
 package io.keptlog.service.groups;
 
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.GroupStart;
+import io.keptlog.claims.steps.GroupStart;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;

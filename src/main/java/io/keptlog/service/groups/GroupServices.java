@@ -3,8 +3,8 @@ package io.keptlog.service.groups;
 
 import com.google.common.collect.Range;
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.DeadLetterActions;
-import io.keptlog.claims.GroupActions;
+import io.keptlog.claims.steps.DeadLetterActions;
+import io.keptlog.claims.steps.GroupActions;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.Identifier;

@@ -5,7 +5,7 @@ import com.google.common.collect.LinkedListMultimap;
 import com.google.common.collect.ListMultimap;
 import com.google.common.primitives.Longs;
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.GroupStart;
+import io.keptlog.claims.steps.GroupStart;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;

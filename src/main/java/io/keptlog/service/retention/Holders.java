@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.retention;
 
-import io.keptlog.claims.GroupStart;
+import io.keptlog.claims.steps.GroupStart;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.catalog.TopicEntry.GroupEntry;

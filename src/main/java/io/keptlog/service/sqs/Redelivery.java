@@ -3,7 +3,7 @@ package io.keptlog.service.sqs;
 
 import com.google.common.primitives.Longs;
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.LetterOwner;
+import io.keptlog.claims.steps.LetterOwner;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.PartitionSpec;

@@ -6,10 +6,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.reflect.Reflection;
 import io.keptlog.claims.ClaimCoordinator;
-import io.keptlog.claims.ClaimEnvironment;
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.GroupActions;
-import io.keptlog.claims.Now;
+import io.keptlog.claims.state.Now;
+import io.keptlog.claims.steps.ClaimEnvironment;
+import io.keptlog.claims.steps.GroupActions;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.Durability;
 import io.keptlog.domain.Identifier;

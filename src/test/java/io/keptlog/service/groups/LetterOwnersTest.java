@@ -4,7 +4,7 @@ package io.keptlog.service.groups;
 import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.keptlog.claims.LetterOwner;
+import io.keptlog.claims.steps.LetterOwner;
 import io.keptlog.domain.PartitionSpec;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.Permissions;

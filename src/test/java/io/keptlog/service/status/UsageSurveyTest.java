@@ -5,7 +5,7 @@ import static io.keptlog.service.ServiceFixture.id;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.claims.ClaimRouter;
-import io.keptlog.claims.Now;
+import io.keptlog.claims.state.Now;
 import io.keptlog.domain.ConsumerKey;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.PartitionSpec;
