@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Replies that come from something in front of the server, or that are cut off."""
 
+import http.client
 import socket
 
 import pytest
@@ -56,6 +57,17 @@ def test_a_connection_that_was_closed_while_idle_costs_no_attempt(proxy):
     proxy.requests[-1].connection.shutdown(socket.SHUT_RDWR)
 
     assert queue.send("t").id != first.id
+
+
+def test_a_small_send_is_one_write(queue, monkeypatch):
+    queue.send("t")
+    writes, send = [], http.client.HTTPConnection.send
+    monkeypatch.setattr(http.client.HTTPConnection, "send", lambda self, data: writes.append(data) or send(self, data))
+
+    queue.send("t", {"text": "one write"})
+
+    [write] = [one for one in writes if b"one write" in one]
+    assert write.startswith(b"POST ")
 
 
 def test_a_queue_that_is_unavailable_does_not_hold_up_the_workers_other_queues(proxy):

@@ -35,6 +35,7 @@ class _Response(http.client.HTTPResponse):
 class _Connection(HTTPConnection):
     response_class = _Response
     _answered_at = 0.0
+    _unsent: list[bytes] | None = None
 
     def connect(self) -> None:
         try:
@@ -43,6 +44,23 @@ class _Connection(HTTPConnection):
             # The pool would take a plain reset for an early reply, and read from a socket that does not exist.
             raise urllib3.exceptions.NewConnectionError(self, str(error)) from error
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+    def request(self, method: str, url: str, body: Any = None, *args: Any, **options: Any) -> None:
+        """Sends a body of bytes in one write with its head. A second write would wake the server a second time."""
+        pieces: list[bytes] = []
+        self._unsent = pieces if isinstance(body, bytes) else None
+        try:
+            super().request(method, url, body, *args, **options)
+        finally:
+            self._unsent = None
+        if pieces:
+            self.send(b"".join(pieces))
+
+    def send(self, data: Any) -> None:
+        if self._unsent is None:
+            super().send(data)
+        else:
+            self._unsent.append(data)
 
     def getresponse(self) -> urllib3.HTTPResponse:  # type: ignore[override]
         response = super().getresponse()
