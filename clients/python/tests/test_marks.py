@@ -4,7 +4,7 @@
 import json
 import random
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo
 
@@ -46,6 +46,26 @@ def test_the_items_of_a_set_keep_their_own_marks():
     value = Page[Change](items={Change(at=VIENNA), Change(name="a"), Change(name=None, at=later)})
 
     assert exactly(as_argument(signature_of(Page[Change]), value)) == exactly(value)
+
+
+class Visit(BaseModel):
+    at: datetime | None
+    tags: list[str]
+    note: str = ""
+
+
+@pytest.mark.parametrize(
+    "odd",
+    [
+        Visit(at=VIENNA, tags=[], note=""),
+        Visit(at=None, tags=[]),
+        Visit(at=datetime(2026, 1, 2, tzinfo=UTC), tags=[]),
+    ],
+)
+def test_an_item_keeps_its_marks_among_items_that_have_none(odd):
+    plain = Visit(at=None, tags=["a"], note="b")
+
+    assert exactly(as_argument(signature_of(list[Visit]), [plain, odd, plain])) == exactly([plain, odd, plain])
 
 
 @dataclass

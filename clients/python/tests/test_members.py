@@ -66,6 +66,11 @@ class ClosedRow(TypedDict, closed=True):
     sku: str
 
 
+@dataclass
+class Parcel[T]:
+    items: list[T]
+
+
 def holding(hint, **config):
     return create_model("Order", __config__=config, lines=(hint, ...))
 
@@ -78,6 +83,8 @@ ADDED = [
     (NewLine, NewLine(sku="a"), Line, "gift"),
     (NewItem, NewItem("a", True), Item, "gift"),
     (list[Line | NewLine], [Line(sku="b"), NEW_LINE], list[Line], "*.gift"),
+    (list[NewRow | Row], [{"sku": "b"}, NEW_ROW], list[Row], "*.gift"),
+    (list[Parcel[NewItem]], [Parcel([]), Parcel([NewItem("a")])], list[Parcel[Item]], "*.items.*.gift"),
     (set[NewLine], {NEW_LINE}, set[Line], "*.gift"),
     (set[NewLine], {NEW_LINE}, set[StrictLine], "*.gift"),
     (dict[int, NewLine], {7: NEW_LINE}, dict[int, Line], "*.gift"),

@@ -42,6 +42,7 @@ from ._hints import (
     origin,
     required_keys,
 )
+from ._parts import SIMPLE
 
 type Converter = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
@@ -248,11 +249,15 @@ def _write(value: Any, hints: Hints, omits_defaults: bool = False) -> Any:
     if kind in _JSON_SCALARS:
         is_decimal = decimal.Decimal in hints.classes and kind in (int, float) and _is_short(value)
         return repr(value) if is_decimal and {kind, float}.isdisjoint(hints.classes) else value
+    if kind is list:
+        return _write_items(value, hints, omits_defaults)
+    if kind is uuid.UUID or kind is decimal.Decimal:
+        return str(value)
     if isinstance(value, enum.Enum):
         return _write(value.value, NO_HINTS)
-    if kind is not dict and kind is not list and has_fields(kind):
+    if kind is not dict and has_fields(kind):
         return _write_fields(value, hints, omits_defaults)
-    if isinstance(value, Mapping):
+    if kind is dict or isinstance(value, Mapping):
         written = {
             key if type(key) is str else _write_key(key, hints.keys): _write(member, hints.member(key), omits_defaults)
             for key, member in value.items()
@@ -261,7 +266,7 @@ def _write(value: Any, hints: Hints, omits_defaults: bool = False) -> Any:
             raise TypeError("two keys of a dict have the same text in JSON, so one would be lost. Use keys of one type")
         return written
     if _is_array(value):
-        return [_write(item, hints.item(index), omits_defaults) for index, item in enumerate(_in_order(value))]
+        return _write_items(_in_order(value), hints, omits_defaults)
     if isinstance(value, datetime.date | datetime.time):
         return _times.to_text(value)
     if isinstance(value, pathlib.PurePath) or _models.is_lazy_text(value):
@@ -280,9 +285,13 @@ def _is_short(number: float) -> bool:
     return isinstance(number, int) or (math.isfinite(number) and float(f"{number:.{_FLOAT_DIGITS}g}") == number)
 
 
+def _write_items(items: Any, hints: Hints, omits_defaults: bool) -> list[Any]:
+    return [_write(item, own, omits_defaults) for item, own in zip(items, hints.each_item(), strict=False)]
+
+
 def _write_fields(value: Any, hints: Hints, omits_defaults: bool) -> Any:
     kind: Any = type(value)
-    is_annotated = generic_origin(kind) in map(generic_origin, hints.classes)
+    is_annotated = kind in hints.classes or generic_origin(kind) in map(generic_origin, hints.classes)
     if not is_annotated and (bases := [one for one in hints.classes if has_fields(one) and isinstance(value, one)]):
         declared = bases[0].model_fields if issubclass(bases[0], pydantic.BaseModel) else _field_codecs(bases[0])
         if fields(value).keys() - declared.keys():
@@ -574,7 +583,9 @@ def _changes(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
     """
     if _is_same_builtin(sent, arrived):
         return
-    if has_fields(type(sent)):
+    if type(sent) in SIMPLE or type(sent) is datetime.datetime:
+        yield from _changes_of_scalar(sent, arrived, hints)
+    elif has_fields(type(sent)):
         yield from _changes_of_fields(sent, arrived, hints)
     elif isinstance(sent, Mapping) and isinstance(arrived, Mapping) and len(sent) == len(arrived):
         # Pydantic puts the keys of a TypedDict in the order of their declaration.
@@ -589,12 +600,16 @@ def _changes(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
     elif _is_array(sent) and _is_array(arrived):
         yield from _changes_of_items(sent, arrived, hints)
     else:
-        if isinstance(sent, datetime.datetime | datetime.time) and _loses_zone(sent, arrived):
-            advice = "Use UTC, or a datetime with a ZoneInfo and an annotation"
-            text = f"the {type(sent).__name__} would arrive without its time zone. {advice}"
-            yield Change(text, True, needs_mark=sent.utcoffset() is not None)
-        if not _is_same_scalar(sent, arrived, hints):
-            yield _replacement(sent, arrived)
+        yield from _changes_of_scalar(sent, arrived, hints)
+
+
+def _changes_of_scalar(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
+    if isinstance(sent, datetime.datetime | datetime.time) and _loses_zone(sent, arrived):
+        advice = "Use UTC, or a datetime with a ZoneInfo and an annotation"
+        text = f"the {type(sent).__name__} would arrive without its time zone. {advice}"
+        yield Change(text, True, needs_mark=sent.utcoffset() is not None)
+    if not _is_same_scalar(sent, arrived, hints):
+        yield _replacement(sent, arrived)
 
 
 def _is_same_builtin(sent: Any, arrived: Any) -> bool:
@@ -651,7 +666,7 @@ def _changes_of_items(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]
 def _changes_of_fields(sent: Any, arrived: Any, hints: Hints) -> Iterator[Change]:
     kind: Any = type(sent)
     is_model = isinstance(sent, pydantic.BaseModel)
-    if generic_origin(kind) is generic_origin(type(arrived)):
+    if kind is type(arrived) or generic_origin(kind) is generic_origin(type(arrived)):
         theirs = fields(arrived)
         for name, member in fields(sent).items():
             if not _is_same_builtin(member, theirs.get(name)):
@@ -678,7 +693,7 @@ def _changes_of_state(sent: pydantic.BaseModel, arrived: pydantic.BaseModel) -> 
             text = f"{name}: the model's JSON does not keep whether this field is set. Send a dataclass"
             yield Change(text, True, needs_mark=True)
     # The handler computes such fields again. Only a cached one has a value of its own, which could get lost.
-    for name in type(sent).model_computed_fields:
+    for name in type(sent).__pydantic_computed_fields__:
         if name in vars(sent) and vars(sent)[name] != getattr(arrived, name):
             yield Change(f"{name}: the computed field would arrive with another value. Make it a plain field", True)
     for name, member in (sent.__pydantic_private__ or {}).items():

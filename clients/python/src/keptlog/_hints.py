@@ -7,6 +7,7 @@ import dataclasses
 import datetime
 import functools
 import inspect
+import itertools
 import sys
 import types
 import typing
@@ -112,6 +113,10 @@ class Hints:
 
     def item(self, index: int) -> Hints:
         return self._items[min(index, len(self._items) - 1)]
+
+    def each_item(self) -> abc.Iterator[Hints]:
+        """Yields `item(0)`, `item(1)` and so on without end."""
+        return itertools.chain(self._items, itertools.repeat(self._items[-1]))
 
     @functools.cached_property
     def _items(self) -> list[Hints]:
@@ -228,17 +233,28 @@ def extra_items(kind: Any) -> Any:
 
 
 def has_fields(kind: Any) -> bool:
-    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or issubclass(kind, pydantic.BaseModel))
+    return isinstance(kind, type) and _is_dataclass_or_model(kind)
+
+
+@functools.lru_cache(1_024)
+def _is_dataclass_or_model(kind: type) -> bool:
+    return dataclasses.is_dataclass(kind) or issubclass(kind, pydantic.BaseModel)
+
+
+@functools.lru_cache(1_024)
+def _dataclass_names(kind: Any) -> list[str] | None:
+    """Returns None for a model."""
+    return None if issubclass(kind, pydantic.BaseModel) else [field.name for field in dataclasses.fields(kind)]
 
 
 def fields(value: Any, skips_missing: bool = False) -> dict[str, Any]:
     """Returns the fields of a dataclass or a model. It raises TypeError for a field that has no value."""
+    kind: Any = type(value)
     try:
-        if isinstance(value, pydantic.BaseModel):
-            declared = {name: getattr(value, name) for name in type(value).model_fields}
+        if (names := _dataclass_names(kind)) is None:
+            declared = {name: getattr(value, name) for name in kind.__pydantic_fields__}
             # A field with an alias can have an extra member of its own name beside it, which must not hide it.
-            return declared | value.model_extra | declared if value.model_extra else declared
-        names = (field.name for field in dataclasses.fields(value))
+            return declared | extra | declared if (extra := value.model_extra) else declared
         return {name: getattr(value, name) for name in names if not skips_missing or hasattr(value, name)}
     except AttributeError as error:
         raise TypeError(str(error)) from None

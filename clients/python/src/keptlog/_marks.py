@@ -19,14 +19,13 @@ import pydantic
 
 from . import _times
 from ._hints import Hints, has_fields, is_named_tuple
-from ._parts import EACH, parts, unwrapped
+from ._parts import EACH, SIMPLE, has_simple_parts, parts, unwrapped
 
 HEADER = "keptlog-marks"
 INLINE_UNSET = "keptlog-unset"
 # The server allows 8 KiB in a header, and 128 KiB in all headers of a job.
 _PIECE_CHARS = 8_000
 _PIECES_MAX = 12
-_UNMARKED = frozenset((str, int, float, bool, type(None)))
 
 type Tree = dict[Any, Any]
 """Has a subtree for each name or index in the JSON that leads to a mark. The key None has the place's own marks."""
@@ -45,7 +44,7 @@ class Mark(NamedTuple):
 
 def find(value: Any, written: Any, hints: Hints) -> Iterator[Mark]:
     """Yields the marks of a value. Without an annotation, the handler gets plain JSON, which needs none."""
-    if type(value) in _UNMARKED or not hints.classes or (type(value) is list and _are_unmarked(value)):
+    if type(value) in SIMPLE or not hints.classes or (has_simple_parts(value) and not _has_unset_field(value)):
         return
     value, hints = unwrapped(value, hints)
     if isinstance(written, str):
@@ -60,12 +59,13 @@ def find(value: Any, written: Any, hints: Hints) -> Iterator[Mark]:
             yield Mark("unset", (part.key,), (part.step,))
         if isinstance(written, dict) and (zone := _times.zone_name(part.place)):
             yield Mark(f"name-zone:{zone}", (part.key,), (part.step,))
-        if type(part.value) not in _UNMARKED:
+        if type(part.value) not in SIMPLE:
             yield from (mark.within(part.key, part.step) for mark in find(part.value, written[part.key], part.hints))
 
 
-def _are_unmarked(items: list[Any]) -> bool:
-    return all(kind in _UNMARKED for kind in set(map(type, items)))
+def _has_unset_field(value: Any) -> bool:
+    is_model = has_fields(type(value)) and isinstance(value, pydantic.BaseModel)
+    return is_model and not value.model_fields_set.issuperset((*value.__pydantic_fields__, *(value.model_extra or ())))
 
 
 def tree_of(marks: Iterable[Mark]) -> Tree:
@@ -114,7 +114,7 @@ def apply(value: Any, written: Any, hints: Hints, tree: Tree) -> Any:
         elif kind == "path" and isinstance(written, str) and not isinstance(value, pathlib.PurePath):
             value = next((one(written) for one in hints.classes if issubclass(one, pathlib.PurePath)), value)
     changed, renamed = {}, {}
-    for part in parts(value, written, hints):
+    for part in parts(value, written, hints, tree):
         if subtree := tree.get(part.key):
             if (member := apply(part.value, written[part.key], part.hints, subtree)) is not part.value:
                 changed[part.place] = member

@@ -17,7 +17,7 @@ import pydantic
 
 from ._hints import NO_HINTS, Hints, fields, has_fields
 from ._marks import INLINE_UNSET
-from ._parts import EACH, is_read_from, keys_of, parts, unwrapped
+from ._parts import EACH, is_flat, is_read_from, keys_of, parts, unwrapped
 
 HEADER = "keptlog-members"
 _HEADER_MAX_CHARS = 4_096
@@ -31,10 +31,12 @@ type Place = tuple[str | int, ...]
 
 def add_declared(tree: Tree, value: Any, written: Any, hints: Hints) -> Tree:
     """Adds the members that the annotations declare in a value."""
-    is_flat_list = type(written) is list and {dict, list}.isdisjoint(map(type, written))
-    if isinstance(written, dict | list) and hints.classes and not is_flat_list:
+    if hints.classes and not is_flat(written):
         value, hints = unwrapped(value, hints)
-        for part in parts(value, written, hints):
+        # The items of an array share one tree, to which most of them have nothing to add.
+        members = written.items() if isinstance(written, dict) else ()
+        wanted = {key for key, member in members if key not in tree or not is_flat(member)}
+        for part in parts(value, written, hints, wanted):
             is_declared = part.step != EACH and is_read_from(value, part.place, part.key)
             if is_declared or (part.step == EACH and isinstance(written[part.key], dict | list)):
                 add_declared(tree.setdefault(part.step, {}), part.value, written[part.key], part.hints)

@@ -13,7 +13,7 @@ import pydantic
 
 from . import _marks
 from ._hints import NO_HINTS, Hints, fields, has_fields
-from ._parts import keys_of, parts, unwrapped
+from ._parts import has_simple_parts, keys_of, parts, unwrapped
 
 DROPS_UNKNOWN = contextvars.ContextVar("keptlog.drops_unknown", default=False)
 """While this is True, the readers drop the members that their classes would refuse as unknown."""
@@ -62,7 +62,7 @@ def refuse_secrets(value: Any) -> None:
 
 def tidy(value: Any, written: Any, omits_defaults: bool) -> Any:
     """Sorts the sets in a model's JSON. With `omits_defaults`, it also leaves out unset fields where it can."""
-    if not isinstance(written, dict | list):
+    if not isinstance(written, dict | list) or (not omits_defaults and has_simple_parts(value)):
         return written
     value, _ = unwrapped(value, NO_HINTS)
     is_set = isinstance(value, set | frozenset)

@@ -2,17 +2,25 @@
 """Pairs the fields, members and items of a value with their places in its JSON."""
 
 import collections
+import datetime
+import decimal
+import functools
 import json
+import uuid
 from collections import abc
 from typing import Any, NamedTuple
 
 import pydantic
 import pydantic_core
 
+from . import _times
 from ._hints import Hints, fields, has_fields
 
 EACH = "*"
 """In a path, this stands for each item of an array, and for each member of an object whose names are data."""
+SIMPLE = frozenset((str, int, float, bool, type(None), uuid.UUID, decimal.Decimal, datetime.date))
+"""The values of exactly these types have neither parts nor a zone."""
+_NESTED = frozenset((dict, list))
 
 
 class Part(NamedTuple):
@@ -33,8 +41,11 @@ def unwrapped(value: Any, hints: Hints) -> tuple[Any, Hints]:
     return value, hints
 
 
-def parts(value: Any, written: Any, hints: Hints) -> list[Part]:
-    """Leaves out the parts that are not in the JSON, as after a serializer has changed the value's form."""
+def parts(value: Any, written: Any, hints: Hints, wanted: abc.Collection[Any] | None = None) -> list[Part]:
+    """Leaves out the parts that are not in the JSON, as after a serializer has changed the value's form.
+
+    To save time, it may also leave out those whose names in the JSON are not among the `wanted` ones.
+    """
     if isinstance(written, list):
         if isinstance(value, set | frozenset):
             indexes = {_canonical(item): index for index, item in enumerate(written)}
@@ -43,12 +54,12 @@ def parts(value: Any, written: Any, hints: Hints) -> list[Part]:
         if isinstance(value, list | tuple | collections.deque) and len(value) == len(written):
             return [Part(index, item, index, hints.item(index), EACH) for index, item in enumerate(value)]
     elif isinstance(written, dict):
+        if wanted is None:
+            wanted = written
+        if not wanted:
+            return []
         if has_fields(type(value)):
-            return [
-                Part(name, member, key, hints.field(type(value), name), key)
-                for name, member in fields(value, skips_missing=True).items()
-                if (key := next((key for key in keys_of(value, name) if key in written), None)) is not None
-            ]
+            return _field_parts(value, written, hints, wanted)
         if isinstance(value, abc.Mapping) and hints.declared:
             # Pydantic puts the keys of a TypedDict in the order of their declaration.
             steps = {key: key if key in hints.declared else EACH for key in value if key in written}
@@ -59,13 +70,58 @@ def parts(value: Any, written: Any, hints: Hints) -> list[Part]:
     return []
 
 
+def _field_parts(value: Any, written: dict[str, Any], hints: Hints, wanted: abc.Collection[Any]) -> list[Part]:
+    kind: Any = type(value)
+    found, aliased = [], _aliased_keys(kind)
+    for name, member in fields(value, skips_missing=True).items():
+        key = next((one for one in aliased[name] if one in written), name) if name in aliased else name
+        if key in wanted and key in written:
+            found.append(Part(name, member, key, hints.field(kind, name), key))
+    return found
+
+
 def keys_of(value: Any, name: str) -> list[str]:
     """Returns the name under which a field is written, and then those that another sender may use."""
-    field = getattr(type(value), "__pydantic_fields__", {}).get(name)
-    if field is None or (field.validation_alias is None and field.serialization_alias is None):
-        return [name]
-    aliases = getattr(field.validation_alias, "choices", [field.validation_alias])
-    return [field.serialization_alias or name, *(one for one in aliases if isinstance(one, str)), name]
+    kind: Any = type(value)
+    return _aliased_keys(kind).get(name) or [name]
+
+
+@functools.lru_cache(1_024)
+def _aliased_keys(kind: type) -> dict[str, list[str]]:
+    keys = {}
+    for name, field in getattr(kind, "__pydantic_fields__", {}).items():
+        if field.validation_alias is not None or field.serialization_alias is not None:
+            aliases = getattr(field.validation_alias, "choices", [field.validation_alias])
+            keys[name] = [field.serialization_alias or name, *(one for one in aliases if isinstance(one, str)), name]
+    return keys
+
+
+def has_simple_parts(value: Any) -> bool:
+    """Recognises the usual record or list, in which no set, zone, path or model is to be found.
+
+    This is much faster than a walk through its parts. It says False for whatever it does not know.
+    """
+    kind = type(value)
+    if kind is list:
+        return SIMPLE.issuperset(map(type, value))
+    if kind is dict and SIMPLE.issuperset(map(type, value)):
+        members = value.values()
+    elif has_fields(kind):
+        members = fields(value, skips_missing=True).values()
+    else:
+        return False
+    for member in members:
+        if (kind := type(member)) in SIMPLE or (kind is list and SIMPLE.issuperset(map(type, member))):
+            continue
+        if kind is not datetime.datetime or _times.zone_name(member):
+            return False
+    return True
+
+
+def is_flat(written: Any) -> bool:
+    """Says whether JSON is a scalar or an array of scalars."""
+    kind = type(written)
+    return _NESTED.isdisjoint(map(type, written)) if kind is list else kind is not dict
 
 
 def is_read_from(value: Any, name: Any, key: str) -> bool:
