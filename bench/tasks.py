@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures a task library beside its peers: bench/tasks.py LANGUAGE [--tables times rates] [--sizes 1 0.2] [--rounds 3]
+"""Measures the task libraries beside their peers, or beside the last release.
+
+    bench/tasks.py LANGUAGE [--tables times rates] [--sizes 1 0.2] [--rounds 3]
+    bench/tasks.py --baseline [LANGUAGE…] [--short]
 
 Keptlog syncs every job, acknowledgement and result. The table "times" has the work that applications do, such as jobs that wait or fail, beside
 the fastest peer on a Redis with "appendfsync always". Each of its loads gets a new queue, and runs once for each of the sizes. The table "rates"
@@ -11,12 +14,17 @@ Each table is printed twice. "Cold" is one round on servers that have just start
 each of Java's peers. "Warm" has the medians of the further rounds, in which the sides take turns.
 A ratio compares Keptlog with the best peer of the same round.
 
+With --baseline, the only peer is the last release, which checks/upgrade.sh builds from the repository's history. Each library runs its main
+loads against the server of its own release, and the command fails if the median ratio of a row has lost more than a tenth. Such a row first gets
+twice as many further rounds, so that one disturbance does not decide. Both servers run from their jars, without an ahead-of-time cache.
+If the last release has no tasks in Java, both sides use the producer and the plain worker instead.
+
 Each side is a program that gets its name as an argument, and a peer also gets REDIS_URL or the PG* variables. It reads lines of the form
 "LOAD AMOUNT", and answers each with one number, or with NaN if it lacks the feature. For "times", the amount is a number of jobs, and the answer is in
 milliseconds. For "rates", the amount is in seconds.
 
-Needs target/keptlog.jar, redis-server on the PATH or, for Java, Maven and PostgreSQL's programs, and an otherwise idle machine.
-KEPTLOG_TEST_COMMAND names another launcher than bin/keptlog.
+Needs target/keptlog.jar and an otherwise idle machine. The peers need redis-server on the PATH or, for Java, Maven and PostgreSQL's programs.
+Beside them, KEPTLOG_TEST_COMMAND names another launcher than bin/keptlog. --baseline needs only Git and Maven.
 """
 import argparse
 import contextlib
@@ -45,6 +53,9 @@ TOP = Path(__file__).resolve().parent.parent
 LAUNCHER = shlex.split(os.environ.pop("KEPTLOG_TEST_COMMAND", "")) or [str(TOP / "bin/keptlog")]
 SYNCS = ("always", "everysec")
 START_SECONDS = 120
+BASELINE = "last release"
+# The share of the last release's speed that each row must keep.
+SPEED_MIN = 0.9
 # The libraries in the server's jar that the Java client needs.
 JAVA_CLIENT_NEEDS = ("jackson-core-3", "jackson-databind-3", "jackson-annotations", "httpcore5", "lz4-java", "zstd-jni", "jspecify")
 
@@ -62,46 +73,71 @@ class Load(NamedTuple):
 Round = dict[str, dict[Load, float]]
 
 
+class Build(NamedTuple):
+    """A version of the libraries and the server."""
+
+    tree: Path
+    jar: Path
+    needs_peers: bool = False
+    uses_java_tasks: bool = True
+
+    def launcher(self) -> list[str]:
+        return [run.JAVA, f"@{self.tree}/src/packaging/jvm.options", "-jar", str(self.jar)]
+
+
+CHECKOUT = Build(TOP, TOP / "target/keptlog.jar", needs_peers=True)
+
+
 class Language(NamedTuple):
-    # Installs what the measured programs need, and returns the command that starts one.
-    install: Callable[[], list[str]]
+    # Installs what the measured programs need, and returns the command that starts one. It may get a Build as the argument "build".
+    install: Callable[..., list[str]]
     # On Redis, the first peer is the fastest, and the only one in the table "times".
     peers: tuple[str, ...]
     times: tuple[Load, ...]
     senders: int
+    # The loads of the table "times" that --baseline compares.
+    main: tuple[str, ...]
     on_postgres: bool = False
     # The aims for the table "rates", each after the name of its load.
     aims: tuple[tuple[str, str], ...] = ()
 
 
-def install_python(program: str = "tasks_python.py", peers: tuple[str, ...] = ("celery[redis]==5.7.0", "dramatiq[redis]==2.2.1")) -> list[str]:
-    python = TOP / "target/bench-python/bin/python"
+def install_python(program: str = "tasks_python.py", peers: tuple[str, ...] = ("celery[redis]==5.7.0", "dramatiq[redis]==2.2.1"),
+                   build: Build = CHECKOUT) -> list[str]:
+    python = build.tree / "target/bench-python/bin/python"
     if not python.exists():
         subprocess.run([sys.executable, "-m", "venv", python.parent.parent], check=True)
-    subprocess.run([python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "-e", TOP / "clients/python", *peers], check=True)
+    packages = [str(build.tree / "clients/python"), *(peers if build.needs_peers else ())]
+    subprocess.run([python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "-e", *packages], check=True)
     return [str(python), str(TOP / "bench" / program)]
 
 
-def install_typescript(program: str = "tasks_typescript.mjs", peers: tuple[str, ...] = ("bullmq@6.9.0", "ioredis@6.2.0")) -> list[str]:
-    home, library = TOP / "target/bench-typescript", TOP / "clients/typescript"
-    home.mkdir(exist_ok=True)
-    subprocess.run([TOP / "checks/typescript.sh", "install"], check=True)
+def install_typescript(program: str = "tasks_typescript.mjs", peers: tuple[str, ...] = ("bullmq@6.9.0", "ioredis@6.2.0"),
+                       build: Build = CHECKOUT) -> list[str]:
+    home, library = build.tree / "target/bench-typescript", build.tree / "clients/typescript"
+    home.mkdir(parents=True, exist_ok=True)
+    subprocess.run([build.tree / "checks/typescript.sh", "install"], check=True)
     subprocess.run(["node", library / "build.js"], check=True)
-    subprocess.run(["npm", "install", "--prefix", home, "--ignore-scripts", "--no-audit", "--no-fund", "--silent", library, *peers], check=True)
+    packages = [str(library), *(peers if build.needs_peers else ())]
+    subprocess.run(["npm", "install", "--prefix", home, "--ignore-scripts", "--no-audit", "--no-fund", "--silent", *packages], check=True)
     # The program finds these packages only if it lies beside them.
     return ["node", str(shutil.copy(TOP / "bench" / program, home))]
 
 
-def install_java(program: str = "TaskLoads") -> list[str]:
-    """Compiles the loads with the client of target/keptlog.jar."""
-    home = TOP / "target/bench-java"
+def install_java(program: str = "TaskLoads", build: Build = CHECKOUT) -> list[str]:
+    """Compiles the loads with the client of the build's jar."""
+    home = build.tree / "target/bench-java"
     if home.exists():
         shutil.rmtree(home)
-    with zipfile.ZipFile(TOP / "target/keptlog.jar") as jar:
+    with zipfile.ZipFile(build.jar) as jar:
         jar.extractall(home, [name for name in jar.namelist() if "/io/keptlog/client/" in name or Path(name).name.startswith(JAVA_CLIENT_NEEDS)])
     classes = home / "BOOT-INF/classes"
     class_path = f"{classes}:{home}/BOOT-INF/lib/*:{kafka.class_path_of('tasks_java')}"
-    subprocess.run([run.JAVA + "c", "-proc:none", "-cp", class_path, "-d", classes, *(TOP / "bench/tasks_java").glob("*.java")], check=True)
+    sources = {file.stem: file for file in (TOP / "bench/tasks_java").glob("*.java")}
+    if not build.uses_java_tasks:
+        del sources["TransactionLoads"]
+        sources["KeptlogLibrary"] = TOP / "bench/tasks_java/without_tasks/KeptlogLibrary.java"
+    subprocess.run([run.JAVA + "c", "-proc:none", "-cp", class_path, "-d", classes, *sources.values()], check=True)
     return [run.JAVA, "-Xmx1g", "--enable-native-access=ALL-UNNAMED", "-cp", class_path, f"io.keptlog.bench.tasks.{program}"]
 
 
@@ -112,7 +148,7 @@ LANGUAGES = {
         Load("bulk", "send {} from one thread, with `send_many`", 5_000, "0.1"),
         Load("results", "send {}, and read their results", 2_000, "0.3"),
         Load("large", "send {} jobs of 100 KB, one by one", 200, "1.2"),
-    ), 16),
+    ), 16, ("wait", "fail", "bulk", "results", "large")),
     "typescript": Language(install_typescript, ("BullMQ",), (
         Load("wait", "{} jobs that wait 50 ms, 500 at a time", 10_000, "0.85"),
         Load("once", "the same {}, with `maxDeliveries: 1`", 10_000, "0.9"),
@@ -128,14 +164,14 @@ LANGUAGES = {
         Load("cancel", "cancel {} by id at once", 1_000, "1.0"),
         Load("replace", "send {} replacing jobs, a hundred for each name, and run the survivors", 100_000, "0.5"),
         Load("batches", "send and run {} jobs in batches of 1,000, each with a last job", 100_000, "0.5"),
-    ), 64),
+    ), 64, ("wait", "few", "fail", "large", "bulk", "results", "statuses")),
     "java": Language(install_java, ("db-scheduler", "JobRunr"), (
         Load("wait", "{} jobs that wait 50 ms, 200 at a time", 4_000, "1,100 ms"),
         Load("few", "{} jobs that wait 20 ms, 10 at a time", 500, "1,100 ms"),
         Load("fail", "{} jobs that throw", 2_000),
         Load("quick", "{} jobs that return at once, 16 at a time", 5_000, "0.2"),
         Load("wide", "the same {}, 100 at a time", 5_000, "0.2"),
-    ), 16, on_postgres=True, aims=(("many", "2"), ("drain", "5"), ("latency", "1.0"))),
+    ), 16, ("wait", "few", "fail", "quick", "wide"), on_postgres=True, aims=(("many", "2"), ("drain", "5"), ("latency", "1.0"))),
 }
 
 
@@ -145,7 +181,7 @@ def loads_of(table: str, language: Language, options: argparse.Namespace) -> lis
         titles = {"one": "one sender, jobs a second", "many": f"{language.senders} senders, jobs a second",
                   "drain": "one worker process drains a backlog, jobs a second", "latency": "from a send to its result, ms"}
         return [Load(name, title, options.seconds, dict(language.aims).get(name, ""), is_rate=name != "latency") for name, title in titles.items()]
-    chosen = [load for load in language.times if load.name in (options.loads or [load.name])]
+    chosen = [load for load in language.times if load.name in (options.loads or (language.main if options.baseline else [load.name]))]
     return [Load(load.name, load.title.format(f"{count:,}"), count, load.aim if size == 1 else "")
             for size in options.sizes for load in chosen for count in [max(1, round(size * load.amount))]]
 
@@ -182,9 +218,9 @@ def serve(stack: contextlib.ExitStack, home: Path, command: list[str], variables
     return server.pid, port
 
 
-def start_keptlog(stack: contextlib.ExitStack, home: Path) -> tuple[int, dict[str, str]]:
+def start_keptlog(stack: contextlib.ExitStack, home: Path, launcher: list[str] = LAUNCHER) -> tuple[int, dict[str, str]]:
     """Returns the server's process id, and the variables for its clients."""
-    pid, port = serve(stack, home / "keptlog", [*LAUNCHER, "--server.address=127.0.0.1", "--server.port=PORT"],
+    pid, port = serve(stack, home / "keptlog", [*launcher, "--server.address=127.0.0.1", "--server.port=PORT"],
                       {"KEPTLOG_ROOT_USERNAME": "root", "KEPTLOG_ROOT_PASSWORD": "root-pass-1"})
     return pid, {"KEPTLOG_CLIENT_URL": f"http://127.0.0.1:{port}", "KEPTLOG_CLIENT_USERNAME": "root", "KEPTLOG_CLIENT_PASSWORD": "root-pass-1"}
 
@@ -257,29 +293,15 @@ def report(title: str, rounds: list[Round]) -> None:
     print(title, "", *(f"| {' | '.join(row)} |" for row in rows), "", sep="\n", flush=True)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("language", choices=LANGUAGES)
-    parser.add_argument("--tables", nargs="+", choices=("times", "rates"), default=["times", "rates"])
-    parser.add_argument("--loads", nargs="+", metavar="NAME", help="only these loads of the table 'times', such as wait or bulk")
-    parser.add_argument("--sizes", nargs="+", type=float, default=[1, 0.2], help="factors for the numbers of jobs in the table 'times'")
-    parser.add_argument("--seconds", type=float, default=1, help="for each load of the table 'rates'")
-    parser.add_argument("--rounds", type=int, default=3, help="after the warm-up")
-    parser.add_argument("--warm-up", type=float, default=40, help="in seconds, for each side that gets one")
-    options = parser.parse_args()
-    language = LANGUAGES[options.language]
-    if unknown := set(options.loads or ()) - {load.name for load in language.times}:
-        parser.error(f"There is no load {unknown.pop()}. The loads are {', '.join(load.name for load in language.times)}.")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    # The data lies below target, because /tmp may be in memory, where a sync costs nothing.
-    (TOP / "target").mkdir(exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=TOP / "target") as home, contextlib.ExitStack() as stack:
-        everybody = start_sides(stack, Path(home), language)
+def compare_with_peers(home: Path, name: str, options: argparse.Namespace) -> None:
+    language = LANGUAGES[name]
+    with contextlib.ExitStack() as stack:
+        everybody = start_sides(stack, home, language)
         fastest = everybody if language.on_postgres else {title: everybody[title] for title in ("Keptlog", f"{language.peers[0]} `always`")}
         tables = {table: (fastest if table == "times" else everybody, loads_of(table, language, options)) for table in options.tables}
         for table, (sides, loads) in tables.items():
             report(f"Cold {table}:", [play(sides, loads)])
-        for title in everybody if options.language == "java" else ["Keptlog"]:
+        for title in everybody if name == "java" else ["Keptlog"]:
             warm = time.monotonic() + options.warm_up
             while time.monotonic() < warm:
                 for _, loads in tables.values():
@@ -287,7 +309,118 @@ def main() -> None:
         for table, (sides, loads) in tables.items():
             if rounds := [play(sides, loads) for _ in range(options.rounds)]:
                 report(f"Warm {table}:", rounds)
-    print(f"The machine's load average is {os.getloadavg()[0]:.1f}.")
+
+
+def last_release() -> Build:
+    subprocess.run([TOP / "checks/upgrade.sh", "build"], check=True)
+    [jar] = (TOP / "target/older").glob("*.jar")
+    with zipfile.ZipFile(jar) as packed:
+        return Build(jar.parent, jar, uses_java_tasks=any("/io/keptlog/client/tasks/" in name for name in packed.namelist()))
+
+
+def play_in_turns(sides: dict[str, Side], groups: list[list[Load]], count: int) -> list[Round]:
+    """The sides play each group of loads right after each other, and take turns at going first."""
+    rounds: list[Round] = [{title: {} for title in sides} for _ in range(count)]
+    for index, figures in enumerate(rounds):
+        for loads in groups:
+            for title in reversed(sides) if index % 2 else sides:
+                figures[title] |= {load: sides[title].measure(load) for load in loads}
+    return rounds
+
+
+def speeds(rounds: list[Round]) -> dict[Load, float]:
+    """Returns each load's median speed as a multiple of the last release's, for times and rates alike."""
+    return {load: statistics.median((figures["Keptlog"][load] / figures[BASELINE][load]) ** (1 if load.is_rate else -1) for figures in rounds)
+            for load in rounds[0]["Keptlog"]}
+
+
+def find_losses(name: str, sides: dict[str, Side], options: argparse.Namespace) -> list[str]:
+    """Prints a language's table beside the last release, and returns a line for each row that is too slow."""
+    groups = []
+    for table in options.tables:
+        loads = [load._replace(aim=f"at least {SPEED_MIN}" if load.is_rate else f"at most {1 / SPEED_MIN:.2f}")
+                 for load in loads_of(table, LANGUAGES[name], options)]
+        # The loads of the table "rates" share a backlog, so they stay together.
+        groups += [loads] if table == "rates" else [[load] for load in loads]
+    if not groups:
+        return []
+    # Both servers get the same work, so that they are equally warm.
+    warm = time.monotonic() + len(sides) * options.warm_up
+    while time.monotonic() < warm:
+        play_in_turns(sides, groups, 1)
+    rounds = play_in_turns(sides, groups, options.rounds)
+    report(f"{name}, beside the last release:", rounds)
+    slow = [load for load, speed in speeds(rounds).items() if speed < SPEED_MIN]
+    if not slow:
+        return []
+    further = play_in_turns(sides, [loads for loads in groups if any(load in slow for load in loads)], 2 * options.rounds)
+    rounds = [{title: {load: figures[title][load] for load in slow} for title in sides} for figures in rounds + further]
+    report(f"{name}, the slower rows after {len(rounds)} rounds:", rounds)
+    return [f"{name}, {load.title}: {speed:.0%} of the last release's speed" for load, speed in speeds(rounds).items() if speed < SPEED_MIN]
+
+
+def compare_with_last_release(home: Path, names: list[str], options: argparse.Namespace) -> list[str]:
+    release = last_release()
+    builds = {"Keptlog": release._replace(tree=CHECKOUT.tree, jar=CHECKOUT.jar), BASELINE: release}
+    commands = {(name, title): LANGUAGES[name].install(build=build) for name in names for title, build in builds.items()}
+    losses = []
+    # The languages share the two servers, which therefore stay warm.
+    with contextlib.ExitStack() as servers:
+        variables = {}
+        for title, build in builds.items():
+            (home / title).mkdir()
+            variables[title] = start_keptlog(servers, home / title, build.launcher())[1]
+        for name in names:
+            with contextlib.ExitStack() as programs:
+                sides = {title: Side(programs, [*commands[name, title], "keptlog"], variables[title], home / title / f"{name}.log") for title in builds}
+                losses += find_losses(name, sides, options)
+    return losses
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("languages", nargs="*", choices=LANGUAGES, metavar="LANGUAGE", help=f"{', '.join(LANGUAGES)}. With --baseline, the default is all")
+    parser.add_argument("--baseline", action="store_true", help="compares with the last release, and fails if a row has lost more than a tenth")
+    parser.add_argument("--short", action="store_true", help="takes smaller defaults, with which --baseline needs about five minutes")
+    parser.add_argument("--tables", nargs="+", choices=("times", "rates"), default=["times", "rates"])
+    parser.add_argument("--loads", nargs="+", metavar="NAME", help="only these loads of the table 'times', such as wait or bulk")
+    parser.add_argument("--sizes", nargs="+", type=float, default=[1, 0.2], help="factors for the numbers of jobs in the table 'times'")
+    parser.add_argument("--seconds", type=float, default=1, help="for each load of the table 'rates'")
+    parser.add_argument("--rounds", type=int, default=3, help="after the warm-up")
+    parser.add_argument("--warm-up", type=float, default=40, help="in seconds, for each side that gets one")
+    given = parser.parse_args()
+    if given.baseline:
+        parser.set_defaults(sizes=[1], rounds=7)
+    if given.short:
+        parser.set_defaults(sizes=[0.4], seconds=0.4, rounds=4, warm_up=10)
+    options = parser.parse_args()
+    if not options.baseline and len(options.languages) != 1:
+        parser.error("Name one language, or use --baseline.")
+    if options.baseline and options.rounds < 1:
+        parser.error("--baseline needs at least one round.")
+    options.languages = list(dict.fromkeys(options.languages or LANGUAGES))
+    known = dict.fromkeys(load.name for name in options.languages for load in LANGUAGES[name].times)
+    if unknown := set(options.loads or ()) - known.keys():
+        parser.error(f"There is no load {unknown.pop()}. The loads are {', '.join(known)}.")
+    if not CHECKOUT.jar.exists() and options.baseline:
+        parser.error("There is no target/keptlog.jar. Build it with 'mvn -DskipTests package'.")
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # The data lies below target, because /tmp may be in memory, where a sync costs nothing.
+    (TOP / "target").mkdir(exist_ok=True)
+    losses = []
+    with tempfile.TemporaryDirectory(dir=TOP / "target") as home:
+        if options.baseline:
+            losses = compare_with_last_release(Path(home), options.languages, options)
+        else:
+            compare_with_peers(Path(home), options.languages[0], options)
+    print(f"The machine's load average is {os.getloadavg()[0]:.1f}.", flush=True)
+    if losses:
+        raise SystemExit("\n".join(["These rows have lost more than a tenth:", *losses]))
 
 
 if __name__ == "__main__":

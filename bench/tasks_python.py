@@ -22,7 +22,7 @@ TEXT = "x" * 89
 LARGE_TEXT = "x" * 100_000
 # A worker imports this module too, and gets its part from these variables.
 SIDE = os.environ.get("BENCH_SIDE") or sys.argv[1]
-QUEUE, LOAD = os.environ.get("BENCH_QUEUE", "bench"), os.environ.get("BENCH_LOAD")
+QUEUE, LOAD = os.environ.get("BENCH_QUEUE", "python"), os.environ.get("BENCH_LOAD")
 BACKLOG, SECONDS = int(os.environ.get("BENCH_BACKLOG", "0")), float(os.environ.get("BENCH_SECONDS", "0"))
 
 starts, ends, queue_numbers = itertools.count(1), itertools.count(1), itertools.count()
@@ -147,7 +147,7 @@ def timed(action: Callable[[], object]) -> float:
 
 
 def time_of(load: str, count: int) -> float:
-    queue = make_queue(f"load-{next(queue_numbers)}")
+    queue = make_queue(f"python-{next(queue_numbers)}")
     # The first send connects, and creates Keptlog's queue.
     first = queue.send(TEXT)
     if load == "bulk":

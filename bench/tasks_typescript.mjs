@@ -126,7 +126,7 @@ let made = 0;
 
 /** Runs a load on new queues. */
 async function onQueues(count, handler, options, load) {
-  const queues = times(count, () => side.queue(`load-${made++}`, tries.around(handler), options));
+  const queues = times(count, () => side.queue(`typescript-${made++}`, tries.around(handler), options));
   for (const queue of queues) await queue.open();
   const figure = await load(...queues);
   for (const queue of queues) await queue.close?.();
@@ -209,7 +209,7 @@ const timeLoads = {
   },
 };
 
-const shared = side.queue("bench", tries.around(lengthOf), {});
+const shared = side.queue("typescript", tries.around(lengthOf), {});
 // The first send connects, and creates the queue.
 await shared.send();
 let waiting = 1;

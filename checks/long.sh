@@ -23,6 +23,7 @@ cd "$(dirname "$0")/.."
 # - The shared parts bear other work on the machine.
 # - The parts beside them mostly wait, or run at a low priority. They take no time of their own while their budgets fit into the shared ones.
 # - The parts that run alone assert times, or fail when a cluster lacks processors. In the long form, all parts run alone.
+# - The short form has no time left for a part whose budget is 0.
 build_budget=4
 parts='
     archive     shared   1
@@ -57,6 +58,7 @@ parts='
     attacks     alone    2
     runbooks    alone    9
     containers  alone    7
+    speed       alone    0
 '
 
 # Each function part_NAME prints the steps of that part for checks/steps.py, which runs them.
@@ -223,6 +225,10 @@ part_containers() {
         step example checks/engine.sh checks/compose-example.sh
     fi
 }
+part_speed() {
+    step build checks/upgrade.sh build
+    step libraries bench/tasks.py --baseline
+}
 
 # size SHORT LONG: prints the value for the form that runs.
 size() { if $short; then echo "$1"; else echo "$2"; fi; }
@@ -286,6 +292,12 @@ for argument; do
 done
 if $short && [ -n "$minutes" ]; then refuse "--short cannot be combined with a number of minutes, because it has its own sizes."; fi
 : "${minutes:=30}"
+if $short; then
+    mapfile -t all < <(awk 'NF && $3 { print $1 }' <<< "$parts")
+    for part in "${chosen[@]}"; do
+        [[ " ${all[*]} " = *" $part "* ]] || refuse "The part '$part' has no short form. Run it without --short."
+    done
+fi
 [ ${#chosen[@]} -gt 0 ] || chosen=("${all[@]}")
 form=$(size short "$minutes-minutes")
 

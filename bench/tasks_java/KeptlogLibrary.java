@@ -24,13 +24,17 @@ final class KeptlogLibrary implements Library.Transactional {
     private Jobs jobs;
     private int queues;
 
+    KeptlogLibrary() {
+        this(null);
+    }
+
     KeptlogLibrary(@Nullable Outbox outbox) {
         this.outbox = outbox;
         jobs = nextQueue();
     }
 
     private Jobs nextQueue() {
-        Jobs.Builder builder = client.newJobs().defaultQueue("load-" + queues++);
+        Jobs.Builder builder = client.newJobs().defaultQueue("java-" + queues++);
         return (outbox == null ? builder : builder.outbox(outbox)).build();
     }
 

@@ -28,7 +28,7 @@ final class TaskLoads {
         Loads.serve(() -> {
             var loads = new TaskLoads(
                     switch (arguments[0]) {
-                        case "keptlog" -> new KeptlogLibrary(null);
+                        case "keptlog" -> new KeptlogLibrary();
                         case "db-scheduler" -> new DbSchedulerLibrary(Database.pool(CONNECTIONS), false);
                         case "jobrunr" -> new JobRunrLibrary(Database.pool(CONNECTIONS));
                         default -> throw new IllegalArgumentException("There is no side " + arguments[0] + ".");
