@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs Apache Iggy's own clients against a server, side by side: the Rust client of the newest HTTP API (0.10) and the Python client of the one
-# before (0.9). The Java client 0.8.0 runs in the tests (IggySdkTest).
+# before (0.9). The Java client 0.9.0 runs in the tests (IggySdkTest).
 #
 #   checks/iggy.sh                        starts target/keptlog.jar
 #   checks/iggy.sh URL USER PASSWORD      a running server, for example a broker of a cluster
