@@ -73,6 +73,9 @@ for file in "${typed[@]}"; do
 done
 # The library and its example get the strict rules, and need the packages that they import.
 checks/python.sh types || failed=1
+# The library's layers are in its pyproject.toml. The report is shown only if a rule is broken.
+PYTHONPATH=clients/python/src "$tools/venv/bin/lint-imports" --no-cache --no-logo clients/python/pyproject.toml > "$tools/imports" ||
+    { cat "$tools/imports"; failed=1; }
 # TypeScript is checked with the tools of its library.
 checks/typescript.sh lint || failed=1
 lint "$tools/node_modules/.bin/prettier" --config checks/lint/prettier.json --log-level warn "$layout" -- "${console[@]}"

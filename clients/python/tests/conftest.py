@@ -45,7 +45,7 @@ def short_grace(monkeypatch):
 @pytest.fixture
 def own_clients(keptlog_server, monkeypatch):
     """Lets queues use their own clients again. They still get the test's stream from its variable."""
-    monkeypatch.setattr(keptlog.Queue, "_redirect", None)
+    monkeypatch.setattr(keptlog._registry, "redirect", None)
 
 
 @pytest.fixture

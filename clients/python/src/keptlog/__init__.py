@@ -2,7 +2,7 @@
 """Background tasks on Keptlog. A task is a named function, and a job is one call of it."""
 
 from ._admin import WorkerStatus
-from ._batch import Batch, PreparedJob, SentJobs
+from ._batch import Batch
 from ._before_send import OutgoingJob
 from ._client import Client
 from ._counts import Counts, TaskCounts, Timing
@@ -23,6 +23,7 @@ from ._job import Job
 from ._named import NamedJob
 from ._options import QueueOptions, SendOptions
 from ._outbox import OutboxStatus
+from ._prepared import PreparedJob, SentJobs
 from ._queue import Queue, inline, work
 from ._running import RunningJob, current_job
 from ._schedules import ScheduleStatus

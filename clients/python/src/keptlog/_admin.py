@@ -13,8 +13,9 @@ from ._durations import Duration, delay_seconds, to_wire
 from ._job import place_of
 from ._options import check_names
 from ._remote import RemoteQueue
-from ._status import JobStatus, State, status_of
+from ._status import JobStatus, status_of
 from ._steps import Steps, run, run_async
+from ._wire import State
 
 _PAGE_JOBS = 100
 _NAMED_JOBS_MAX = 1_000

@@ -5,7 +5,7 @@ import functools
 import math
 import time
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pydantic_core
 
@@ -13,12 +13,10 @@ from ._batcher import Batcher, Question
 from ._durations import to_wire
 from ._errors import JobNotFound, RequestFailed
 from ._http import Request
+from ._layout import Location
 from ._steps import Ask, Steps, checked, is_transient, read_seconds, retrying, unanswered
 from ._transport import Backoff
 from ._wire import WireAnswer, WireJob
-
-if TYPE_CHECKING:
-    from ._remote import RemoteQueue
 
 OPEN_STATES = ("scheduled", "ready", "held", "running", "retrying")
 
@@ -54,7 +52,7 @@ class Place:
 class Lookups:
     """Returns jobs as the server's JSON. Thread-safe, but only for the process that has created it."""
 
-    def __init__(self, remote: RemoteQueue) -> None:
+    def __init__(self, remote: Location) -> None:
         self._remote = remote
         self._statuses = self._batcher("lookup", {}, _LOOKUPS_MAX)
         self._cancels = self._batcher("cancel", {"batch": True}, _CANCELLATIONS_MAX)

@@ -8,11 +8,10 @@ import re
 import threading
 import uuid
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
-from typing import Any, ClassVar, Protocol, Unpack, overload
+from typing import Any, Protocol, Unpack, overload
 
-from . import _admin, _batch, _registry
+from . import _admin, _prepared, _registry
 from ._admin import JobFilters, JobList, WorkerStatus
-from ._batch import PreparedJob, SentJobs
 from ._before_send import SendHook, check_hook
 from ._client import INLINE, Client, variable
 from ._counts import Counts, counts
@@ -21,15 +20,17 @@ from ._job import Job
 from ._latest import Latest
 from ._named import NamedJob
 from ._options import QueueOptions, SendOptions, check_names, option_text
+from ._prepared import PreparedJob, SentJobs
 from ._remote import RemoteQueue
 from ._running import RunningJob
 from ._schedules import Schedule, ScheduleStatus, list_schedules
 from ._signature import encode_plain_arguments
-from ._status import JobStatus, State
+from ._status import JobStatus
 from ._steps import run, run_async
 from ._task import Task
 from ._task_options import TaskOptions
 from ._transport import NoServer
+from ._wire import State
 from ._worker import CONCURRENCY, SHUTDOWN_TIMEOUT, Concurrency, WorkerQueue, Wrapper, work_in_threads
 lazy from ._inline import InlineQueue
 lazy from ._outbox import Outbox
@@ -52,9 +53,6 @@ class Queue:
     Creating one makes no request. Its first use creates the queue on the server if it is missing, and a worker's start
     sets the options that are given here. With an `outbox`, its calls can join a transaction of your database.
     """
-
-    _redirect: ClassVar[tuple[Client, str] | None] = None
-    """The client and the stream that all queues use during a test."""
 
     def __init__(
         self,
@@ -184,7 +182,7 @@ class Queue:
         With `last`, they are a batch: all are stored or none, and `last` runs when the others have ended. Without it,
         an error lists in `stored` the jobs that were confirmed.
         """
-        return run(_batch.send_many(self._remote, jobs, last, idempotency_key, transaction))
+        return run(_prepared.send_many(self._remote, jobs, last, idempotency_key, transaction))
 
     @overload
     async def send_many_async[R](
@@ -212,7 +210,7 @@ class Queue:
         idempotency_key: str | None = None,
         transaction: object = None,
     ) -> SentJobs[R, Any]:
-        return await run_async(_batch.send_many(self._remote, jobs, last, idempotency_key, transaction))
+        return await run_async(_prepared.send_many(self._remote, jobs, last, idempotency_key, transaction))
 
     def job(self, id: str | uuid.UUID) -> Job[Any]:
         """Returns the job with this id. That makes no request, so an unknown id shows only when you use the job."""
@@ -328,10 +326,10 @@ class Queue:
         return self._stream or variable("STREAM") or "tasks"
 
     def _remote(self) -> RemoteQueue:
-        return self._remotes.get((os.getpid(), Queue._redirect), self._connect)
+        return self._remotes.get((os.getpid(), _registry.redirect), self._connect)
 
     def _connect(self) -> RemoteQueue:
-        client, stream = Queue._redirect or (self._client, self._stream_name())
+        client, stream = _registry.redirect or (self._client, self._stream_name())
         kind = InlineQueue if isinstance(transport := client._transport(), NoServer) else RemoteQueue
         return kind(transport, stream, self.name, self._options, self._outbox)
 
@@ -342,11 +340,11 @@ def inline() -> Iterator[None]:
 
     The send runs the handler once, with its hooks and through JSON, and raises what the handler raises.
     """
-    earlier, Queue._redirect = Queue._redirect, (Client(INLINE), f"inline-{uuid.uuid4().hex}")
+    earlier, _registry.redirect = _registry.redirect, (Client(INLINE), f"inline-{uuid.uuid4().hex}")
     try:
         yield
     finally:
-        Queue._redirect = earlier
+        _registry.redirect = earlier
 
 
 def work(

@@ -4,33 +4,52 @@
 import gc
 import threading
 import weakref
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
-if TYPE_CHECKING:
-    from ._queue import Queue
+from ._client import Client
+from ._remote import RemoteQueue
 
-_queues: weakref.WeakKeyDictionary[Queue, None] = weakref.WeakKeyDictionary()
+
+class KnownQueue(Protocol):
+    """What this module and the outboxes need from a `Queue`."""
+
+    name: str
+    _options: dict[str, str]
+    _tasks: dict[str, Any]
+
+    @property
+    def _outbox(self) -> object: ...
+
+    def _stream_name(self) -> str: ...
+
+    def _remote(self) -> RemoteQueue: ...
+
+
+redirect: tuple[Client, str] | None = None
+"""The client and the stream that all queues use during a test."""
+
+_queues: weakref.WeakKeyDictionary[KnownQueue, None] = weakref.WeakKeyDictionary()
 """Those that have tasks, oldest first."""
-_all: weakref.WeakKeyDictionary[Queue, None] = weakref.WeakKeyDictionary()
+_all: weakref.WeakKeyDictionary[KnownQueue, None] = weakref.WeakKeyDictionary()
 _lock = threading.Lock()
 
 
-def created(queue: Queue) -> None:
+def created(queue: KnownQueue) -> None:
     with _lock:
         _all[queue] = None
 
 
-def all_queues() -> list[Queue]:
+def all_queues() -> list[KnownQueue]:
     with _lock:
         return list(_all)
 
 
-def register(queue: Queue) -> None:
+def register(queue: KnownQueue) -> None:
     with _lock:
         _queues[queue] = None
 
 
-def other_tasks(queue: Queue) -> tuple[dict[str, Any], dict[str, str]]:
+def other_tasks(queue: KnownQueue) -> tuple[dict[str, Any], dict[str, str]]:
     """Returns the tasks of the stream's other queues by name, and a sentence for each name that several have.
 
     An ambiguous name is an error for a queue without tasks, whose jobs can only be those of others. Any other queue
@@ -47,14 +66,14 @@ def other_tasks(queue: Queue) -> tuple[dict[str, Any], dict[str, str]]:
     return tasks, ambiguities
 
 
-def find_task(queue: Queue, name: str) -> Any:
+def find_task(queue: KnownQueue, name: str) -> Any:
     """Returns the task from the newest other object for this queue, else from the stream's other queues, else None."""
     with _lock:
         twins = [one for one in _queues if one.name == queue.name and one._stream_name() == queue._stream_name()]
     return next((one._tasks[name] for one in reversed(twins) if name in one._tasks), _search(queue)[0].get(name))
 
 
-def _search(queue: Queue) -> tuple[dict[str, Any], dict[str, str]]:
+def _search(queue: KnownQueue) -> tuple[dict[str, Any], dict[str, str]]:
     with _lock:
         others = [one for one in _queues if one.name != queue.name and one._stream_name() == queue._stream_name()]
     # A module that is imported twice has two objects for its queue, of which the later one counts.

@@ -4,12 +4,13 @@
 import json
 import threading
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar
 from urllib.parse import quote
 
 from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
 from ._errors import RequestFailed
 from ._http import Request
+from ._layout import Layout
 from ._lookups import Lookups
 from ._sends import Sends
 from ._steps import Steps, checked, read_seconds, retrying
@@ -23,11 +24,6 @@ if TYPE_CHECKING:
 _NEW_QUEUE = {"backoff": "1s", "max_deliveries": "10", "fair": "true"}
 # Makes the server refuse a job that a worker could only turn into a dead letter.
 _NEW_QUEUE_TAGS = {"keptlog-task-payload": "json-object"}
-
-
-class Layout(NamedTuple):
-    topic_path: str
-    group_path: str
 
 
 class RemoteQueue:

@@ -6,7 +6,7 @@ import os
 import string
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
 import pydantic_core
@@ -15,11 +15,9 @@ from . import _members, _tracing
 from ._batcher import UNSHARED_REQUESTS_MAX, Batcher, Question
 from ._errors import JobFailed, RequestFailed, SendUnconfirmed
 from ._http import NOT_JSON, Reply, Request, header_lines
+from ._layout import Location
 from ._signature import Payload
 from ._steps import Steps, retrying, unanswered
-
-if TYPE_CHECKING:
-    from ._remote import RemoteQueue
 
 _REQUESTS_MAX = 2
 _CALLS_MAX = 64
@@ -96,7 +94,7 @@ class Post:
 class Sends:
     """Thread-safe, but only for the process that has created it."""
 
-    def __init__(self, remote: RemoteQueue) -> None:
+    def __init__(self, remote: Location) -> None:
         self._remote = remote
         self._shared = Batcher(
             self._exchange, _REQUESTS_MAX, _CALLS_MAX, gathers=True, size_of=lambda post: len(post.body)

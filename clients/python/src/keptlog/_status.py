@@ -9,12 +9,7 @@ from typing import Any, Literal
 from . import _json
 from ._lookups import OPEN_STATES
 from ._sends import NO_ID
-from ._wire import WireJob
-
-State = Literal[
-    "scheduled", "ready", "held", "running", "retrying", "dead", "done", "skipped", "discarded", "handed_over", "lost",
-    "finished",
-]  # fmt: skip
+from ._wire import State, WireJob
 
 
 @dataclass(frozen=True)

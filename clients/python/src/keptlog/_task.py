@@ -8,12 +8,12 @@ from collections.abc import Callable, Mapping
 from typing import Any, Self, Unpack
 
 from . import _admin, _schedules
-from ._batch import PreparedJob
 from ._durations import Duration
 from ._errors import RequestFailed
 from ._job import Job
 from ._named import NamedJob
 from ._options import SendOptions, check_names, job_name
+from ._prepared import PreparedJob
 from ._signature import Signature, check_parameters
 from ._steps import Steps, run, run_async
 from ._task_options import TaskOptions, ignores_of, limits_of, on_dead_of, retry_on_of, switch_of

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The parts of the server's JSON that the library reads. Keptlog's openapi.yaml describes them in full."""
 
-from typing import TYPE_CHECKING, Any, Literal, NotRequired, Required, TypedDict
+from typing import Any, Literal, NotRequired, Required, TypedDict
 
-if TYPE_CHECKING:
-    from ._status import State
+State = Literal[
+    "scheduled", "ready", "held", "running", "retrying", "dead", "done", "skipped", "discarded", "handed_over", "lost",
+    "finished",
+]  # fmt: skip
 
 
 class Binary(TypedDict):

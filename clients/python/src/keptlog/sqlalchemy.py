@@ -22,6 +22,7 @@ lazy from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSessi
 from . import _outbox
 from ._outbox import Row, Table, Uncommitted, create_statements, relay_all
 from ._outbox._calls import has_event_loop
+from ._queue import Queue
 from ._steps import Blocking, Steps, run, run_async
 
 __all__ = ["Outbox"]
@@ -56,7 +57,7 @@ class Outbox(_outbox.Outbox):
         self._is_in_memory = sync.dialect.name == "sqlite" and (":memory:" in name or "mode=memory" in str(sync.url))
         self._lock = threading.Lock()
         self._open: weakref.WeakKeyDictionary[RootTransaction, _Joined] = weakref.WeakKeyDictionary()
-        super().__init__()
+        super().__init__(Queue)
 
     def create_table(self) -> None:
         """Creates the table if it is missing."""

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from . import _worker
+from . import _registry, _worker
 from ._client import Client
 from ._errors import KeptlogError, RequestFailed
 from ._http import Request
@@ -130,7 +130,7 @@ def isolated(url: str) -> Iterator[Server]:
     """
     server = Server(url, f"test-{uuid.uuid4().hex}")
     client = Client(url)
-    earlier_redirect, Queue._redirect = Queue._redirect, (client, server.stream)
+    earlier_redirect, _registry.redirect = _registry.redirect, (client, server.stream)
     # Only a server that the user has named gets the user's credentials.
     kept = _client_variables() if url == os.environ.get("KEPTLOG_TEST_URL") else {}
     earlier_variables = _client_variables()
@@ -141,7 +141,7 @@ def isolated(url: str) -> Iterator[Server]:
         yield server
     finally:
         _set_client_variables(earlier_variables)
-        Queue._redirect = earlier_redirect
+        _registry.redirect = earlier_redirect
         try:
             transport.request(Request("DELETE", f"/streams/{server.stream}"))
         except RequestFailed as error:

@@ -11,12 +11,14 @@ import uuid
 import weakref
 from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from .. import _registry
 from .._client import INLINE, variable
 from .._errors import KeptlogError
+from .._job import Job
 from .._latest import Latest
+from .._registry import KnownQueue
 from .._remote import RemoteQueue
 from .._sends import Event, Receipt
 from .._steps import Blocking, Steps, run, run_async
@@ -25,10 +27,6 @@ from . import _gauges, _rows
 from ._relay import Connections, OwnConnection, Relay
 from ._rows import Address, Row
 from ._table import OutboxStatus, Table
-lazy from .._queue import Queue
-
-if TYPE_CHECKING:
-    from .._job import Job
 
 _REMOTES_MAX = 1_000
 _FIRST_POLL_SECONDS = 0.002
@@ -45,7 +43,8 @@ class Uncommitted(NamedTuple):
 class _Destinations:
     """The queues that the rows name, and the jobs that await their receipts. Only for the process that has made it."""
 
-    def __init__(self, queues: Callable[[], Sequence[Queue]]) -> None:
+    def __init__(self, queues: Callable[[], Sequence[KnownQueue]], new_queue: Callable[[str], KnownQueue]) -> None:
+        self._new_queue = new_queue
         self._queues = queues
         self._remotes: dict[Address, RemoteQueue] = {}
         self.jobs_without_ids: weakref.WeakValueDictionary[str, Job[Any]] = weakref.WeakValueDictionary()
@@ -60,7 +59,7 @@ class _Destinations:
         if remote := self._remotes.get(address):
             return remote
         stream, name = address
-        queues = self._queues() or [Queue("default")]
+        queues = self._queues() or [self._new_queue("default")]
         like = max(queues, key=lambda queue: (queue._stream_name() == stream, queue.name == name))
         options = like._options if (like._stream_name(), like.name) == address else {}
         self.remember(remote := RemoteQueue(like._remote().transport, stream, name, options))
@@ -81,7 +80,9 @@ class _Process(NamedTuple):
 class Outbox(abc.ABC):
     """What the outboxes for Django and for SQLAlchemy have in common. Thread-safe."""
 
-    def __init__(self) -> None:
+    def __init__(self, new_queue: Callable[[str], KnownQueue]) -> None:
+        """`new_queue` makes a queue with the default client, for the relay of a process that has no queue."""
+        self._new_queue = new_queue
         self._processes: Latest[_Process] = Latest()
         self._written_in: object = None
         """The test in which a call has written rows since `drain` has last looked."""
@@ -124,7 +125,7 @@ class Outbox(abc.ABC):
         """Sends the rows of a test now, including those of a transaction that never commits."""
 
     def _is_test(self) -> bool:
-        return Queue._redirect is not None or variable("URL") == INLINE
+        return _registry.redirect is not None or variable("URL") == INLINE
 
     def _has_no_relay(self) -> bool:
         """Says whether only the caller's connection sees the rows, so that the caller must send them."""
@@ -142,7 +143,7 @@ class Outbox(abc.ABC):
                 "Keep only one table, in a schema that all connections search."
             )
 
-    def _queues(self) -> Sequence[Queue]:
+    def _queues(self) -> Sequence[KnownQueue]:
         return [queue for queue in _registry.all_queues() if (queue._outbox or RemoteQueue.default_outbox) is self]
 
     def _committed[T](self, work: Callable[[Table], T]) -> Steps[T]:
@@ -153,7 +154,8 @@ class Outbox(abc.ABC):
 
     def _process(self) -> _Process:
         def create() -> _Process:
-            connections, destinations = Connections(self._connect, lambda: self._dialect), _Destinations(self._queues)
+            connections = Connections(self._connect, lambda: self._dialect)
+            destinations = _Destinations(self._queues, self._new_queue)
             return _Process(connections, destinations, Relay(connections, destinations, lambda: not self._is_test()))
 
         return self._processes.get(os.getpid(), create)
@@ -164,7 +166,7 @@ class Outbox(abc.ABC):
 
     def _flush_for_drain(self) -> Steps[bool]:
         """Returns whether it had anything to do. A test that has written no row need not have a database."""
-        has_written, self._written_in = self._written_in is Queue._redirect is not None, None
+        has_written, self._written_in = self._written_in is _registry.redirect is not None, None
         if has_written:
             yield from self._flush()
         return has_written
@@ -216,13 +218,13 @@ class Outbox(abc.ABC):
         process, rows = self._process(), functools.cache(make)
         process.destinations.remember(remote)
         if self._is_in_transaction(transaction) and (yield from self._join(transaction, rows())):
-            self._written_in = Queue._redirect
+            self._written_in = _registry.redirect
             return True
         if not values or not (yield from self._committed(lambda table: table.present(column, values))):
             return False
         tx, written = str(uuid.uuid4()), rows()
         yield from self._committed(lambda table: table.insert(tx, written))
-        self._written_in = Queue._redirect
+        self._written_in = _registry.redirect
         if self._has_no_relay():
             yield from self._flush()
         else:

@@ -10,7 +10,7 @@ from asgiref.sync import sync_to_async
 from django.core.cache import caches
 from django.db import close_old_connections, connections, reset_queries
 
-from .._queue import Queue
+from .. import _registry
 from .._running import current_job
 
 _thread = threading.local()
@@ -47,7 +47,7 @@ def _share_caches() -> None:
 
 def _tidy_connections() -> None:
     """Like Django's test client, this does nothing in a test."""
-    if not Queue._redirect:
+    if not _registry.redirect:
         reset_queries()
         if current_job()._stop.has_raised:
             # The exception may have hit the driver in the middle of a query, so the next job must not inherit it.

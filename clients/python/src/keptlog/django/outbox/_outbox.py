@@ -18,6 +18,7 @@ lazy from django.tasks import task_backends
 from ..._outbox import Outbox, Row, Table, Uncommitted, relay_all
 from ..._outbox._calls import has_event_loop, outside_event_loop
 from ..._queue import Queue
+from ..._registry import KnownQueue
 from ..._steps import Blocking, Steps, run
 
 
@@ -57,7 +58,7 @@ class DjangoOutbox(Outbox):
             raise ImproperlyConfigured(f"The outbox needs the database {self._alias!r}, which is not in DATABASES.")
         self._manual: weakref.WeakKeyDictionary[BaseDatabaseWrapper, str] = weakref.WeakKeyDictionary()
         """The one `tx` of each connection without autocommit, whose transactions Django does not tell apart."""
-        super().__init__()
+        super().__init__(Queue)
 
     @property
     def _dialect(self) -> str:
@@ -80,7 +81,7 @@ class DjangoOutbox(Outbox):
     def _has_no_relay(self) -> bool:
         return self._is_test() or settings.DATABASES[self._alias].get("NAME") == ":memory:"
 
-    def _queues(self) -> Sequence[Queue]:
+    def _queues(self) -> Sequence[KnownQueue]:
         # A backend creates its queues at its first use, and they have the client that the rows need.
         if importlib.util.find_spec("django.tasks"):
             task_backends.all()
