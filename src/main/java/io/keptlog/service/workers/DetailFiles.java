@@ -24,8 +24,8 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The newest records of each group, in a fixed amount of space. When that is full, the group with the most loses its oldest file. There is no
- * index, so a record takes no heap: a search reads the group's files, newest first. Each record has its length and a checksum, and a reader stops
+ * The newest records of each group, in a fixed amount of space. When that is full, the group with the most loses its oldest file. A record
+ * takes no heap here, so a search must read the group's files. Each record has its length and a checksum, and a reader stops
  * at the first one in a file that is torn or damaged. Thread-safe.
  */
 public final class DetailFiles {
@@ -157,22 +157,6 @@ public final class DetailFiles {
         resize(group, number, -1);
         if (group.sizes.isEmpty()) {
             groups.remove(group.name);
-        }
-    }
-
-    interface Visitor {
-        /** Returns whether the search goes on with older records. */
-        boolean visit(ByteBuffer record) throws IOException;
-    }
-
-    /** Visits the group's records, beginning with the newest. */
-    void search(String groupName, Visitor visitor) throws IOException {
-        for (Version file : versions(groupName, null)) {
-            for (ByteBuffer record : read(file)) {
-                if (!visitor.visit(record)) {
-                    return;
-                }
-            }
         }
     }
 

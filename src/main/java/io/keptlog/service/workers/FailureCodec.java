@@ -21,6 +21,8 @@ final class FailureCodec {
     /** Partition, incarnation, time, and the numbers of offsets and of the reason's bytes. */
     private static final int FIXED_BYTES = Integer.BYTES + 2 * Long.BYTES + 2 * Short.BYTES;
 
+    private static final int TIME_AT = Integer.BYTES + Long.BYTES;
+
     private FailureCodec() {}
 
     /** @param deflater can serve many records, because making one costs more than compressing a stack trace */
@@ -50,6 +52,18 @@ final class FailureCodec {
     /** Identifies a job of a group. Brokers send it to each other as JSON, so the names must not change. */
     record Job(int partitionId, long incarnation, long offset) {}
 
+    /** Returns the jobs that a record names, and leaves its position at the reason. */
+    static List<Job> jobs(ByteBuffer record) {
+        int partitionId = record.getInt();
+        long incarnation = record.getLong();
+        int count = record.position(TIME_AT + Long.BYTES).getShort();
+        var jobs = new ArrayList<Job>(count);
+        while (jobs.size() < count) {
+            jobs.add(new Job(partitionId, incarnation, record.getLong()));
+        }
+        return jobs;
+    }
+
     /** @param rest the record from its reason on, with the detail still compressed */
     private record Stored(long timeMillis, ByteBuffer rest) {}
 
@@ -59,24 +73,18 @@ final class FailureCodec {
      * @param limit the most failures of one job
      * @param maxChars the list ends with the job whose details reach this length
      */
-    static List<List<Failure>> find(DetailFiles files, String groupName, List<Job> jobs, int limit, long maxChars)
+    static List<List<Failure>> find(FailureIndex index, String groupName, List<Job> jobs, int limit, long maxChars)
             throws IOException {
         Map<Job, List<Stored>> wanted = new HashMap<>();
         jobs.forEach(job -> wanted.put(job, new ArrayList<>(0)));
         int[] room = {wanted.size() * limit};
-        files.search(groupName, record -> {
-            int partitionId = record.getInt();
-            long incarnation = record.getLong();
-            long timeMillis = record.getLong();
-            int offsets = record.getShort();
-            int textsAt = record.position() + offsets * Long.BYTES;
+        index.search(groupName, wanted.keySet(), record -> {
+            long timeMillis = record.getLong(TIME_AT);
             Stored stored = null;
-            while (record.position() < textsAt) {
-                List<Stored> ofJob = wanted.get(new Job(partitionId, incarnation, record.getLong()));
+            for (Job job : jobs(record)) {
+                List<Stored> ofJob = wanted.get(job);
                 if (ofJob != null && ofJob.size() < limit && (stored == null || !endsWith(ofJob, stored))) {
-                    stored = stored != null
-                            ? stored
-                            : new Stored(timeMillis, record.slice(textsAt, record.limit() - textsAt));
+                    stored = stored != null ? stored : new Stored(timeMillis, record.slice());
                     ofJob.add(stored);
                     room[0]--;
                 }

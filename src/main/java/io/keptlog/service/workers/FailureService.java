@@ -59,15 +59,16 @@ public final class FailureService {
         this.catalog = catalog;
         this.log = log;
         this.clock = clock;
+        var index = new FailureIndex(log);
         query = brokers.register("failures", Job.class, Found.class, job -> {
             var one = new FailureCodec.Job(job.partitionId(), job.incarnation(), job.offset());
             return new Found(
-                    findHere(log, new Jobs(job.group(), List.of(one), null))
+                    findHere(index, new Jobs(job.group(), List.of(one), null))
                             .failures
                             .getFirst(),
                     true);
         });
-        queryForMany = brokers.register("failures-of-jobs", Jobs.class, OfJobs.class, jobs -> findHere(log, jobs));
+        queryForMany = brokers.register("failures-of-jobs", Jobs.class, OfJobs.class, jobs -> findHere(index, jobs));
     }
 
     /** Has what a worker has said about the failure of some jobs of one claim. */
@@ -127,10 +128,10 @@ public final class FailureService {
                 .toList();
     }
 
-    private static OfJobs findHere(DetailFiles log, Jobs asked) {
+    private static OfJobs findHere(FailureIndex index, Jobs asked) {
         try {
             int maxChars = Objects.requireNonNullElse(asked.maxChars, REPLY_MAX_CHARS);
-            return new OfJobs(FailureCodec.find(log, asked.group, asked.jobs, LISTED_MAX, maxChars), true);
+            return new OfJobs(FailureCodec.find(index, asked.group, asked.jobs, LISTED_MAX, maxChars), true);
         } catch (IOException e) {
             throw KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "The details of failures cannot be read: " + e.getMessage() + ".", 1);

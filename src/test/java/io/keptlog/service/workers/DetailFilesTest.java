@@ -4,6 +4,7 @@ package io.keptlog.service.workers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import com.google.common.reflect.Reflection;
 import io.keptlog.storage.ScratchFiles;
 import io.keptlog.storage.file.FileLayer;
 import io.keptlog.storage.journal.ScratchDirectory;
@@ -16,6 +17,7 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.zip.Deflater;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -61,9 +63,41 @@ class DetailFilesTest {
     }
 
     private static List<String> details(DetailFiles log, String group, long offset) throws IOException {
-        return FailureCodec.find(log, group, List.of(new FailureCodec.Job(0, 1, offset)), 10, 1).getFirst().stream()
+        return details(new FailureIndex(log), group, offset);
+    }
+
+    private static List<String> details(FailureIndex index, String group, long offset) throws IOException {
+        return FailureCodec.find(index, group, List.of(new FailureCodec.Job(0, 1, offset)), 10, 1).getFirst().stream()
                 .map(Failure::detail)
                 .toList();
+    }
+
+    @Test
+    void aLookupReadsOnlyTheFilesThatNameItsJobOrHaveGrown() throws IOException {
+        ScratchFiles files = ScratchFiles.inMemory();
+        var reads = new AtomicInteger();
+        ScratchFiles counted = Reflection.newProxy(ScratchFiles.class, (proxy, method, arguments) -> {
+            reads.addAndGet(method.getName().equals("read") ? 1 : 0);
+            return method.invoke(files, arguments);
+        });
+        var log = new DetailFiles(counted, MAX_BYTES);
+        var index = new FailureIndex(log);
+        long day = Duration.ofDays(1).toMillis();
+        for (int offset = 0; offset < 5; offset++) {
+            add(log, "g", offset, NOW + offset * day, "of " + offset);
+        }
+        assertThat(details(index, "g", 9)).isEmpty();
+        assertThat(reads.getAndSet(0)).isEqualTo(5);
+
+        assertThat(details(index, "g", 9)).isEmpty();
+        assertThat(reads.getAndSet(0)).isZero();
+        assertThat(details(index, "g", 2)).containsExactly("of 2");
+        assertThat(reads.getAndSet(0)).isOne();
+
+        add(log, "g", 9, NOW + 4 * day, "of 9");
+        assertThat(files.sizes()).hasSize(5);
+        assertThat(details(index, "g", 9)).containsExactly("of 9");
+        assertThat(reads.get()).isOne();
     }
 
     @ParameterizedTest
