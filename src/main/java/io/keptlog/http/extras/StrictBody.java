@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.http.extras;
 
+import com.google.common.base.Utf8;
+import com.google.common.primitives.Ints;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.Limits;
 import jakarta.servlet.http.HttpServletRequest;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Supplier;
@@ -115,19 +115,18 @@ public final class StrictBody {
     /** Reads the whole body as UTF-8, without a byte order mark. */
     public static String text(HttpServletRequest request) throws IOException {
         var in = request.getInputStream();
-        if (request.getContentLengthLong() == 0) {
+        long declared = request.getContentLengthLong();
+        if (declared == 0) {
             return "";
         }
-        byte[] bytes = in.readAllBytes();
-        try {
-            String text = StandardCharsets.UTF_8
-                    .newDecoder()
-                    .decode(ByteBuffer.wrap(bytes))
-                    .toString();
-            return text.startsWith("\uFEFF") ? text.substring(1) : text;
-        } catch (CharacterCodingException e) {
+        // Without a length, the stream allocates 16 KiB. The extra byte makes it read on to the end, where the caller
+        // is checked again.
+        byte[] bytes = declared < 0 ? in.readAllBytes() : in.readNBytes(Ints.saturatedCast(declared + 1));
+        if (!Utf8.isWellFormed(bytes)) {
             throw new KeptlogException(ErrorCode.INVALID_FORMAT, "The body is not valid UTF-8.");
         }
+        String text = new String(bytes, StandardCharsets.UTF_8);
+        return text.startsWith("\uFEFF") ? text.substring(1) : text;
     }
 
     /** As Spring reports it, so that the client gets the same explanation as from other routes. */

@@ -139,7 +139,7 @@ final class ColdReads implements AutoCloseable {
             long needed = Math.min(end, position + length);
             long checked = Math.min(end, Math.max(needed, from + checkBytes));
             checkBytes = Math.min(4 * checkBytes, COLD_READ_BYTES);
-            if (files.isInMemory(mapping.memory().asSlice(from, checked - from))) {
+            if (mapping.isInMemory(files, from, checked)) {
                 loadedTo = checked;
                 return;
             }
