@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -85,8 +86,12 @@ class LongRequestsTest {
         String jobs = group.path() + "/jobs";
         String id = root.get(jobs + "/0/0").text("/message_id");
 
-        assertThat(waits(() -> root.get(Client.streamOf(group.topic()) + "/jobs?scan=false&id=" + id)))
+        assertThat(waits(() -> root.get(Client.streamOf(group.topic()) + "/jobs?id=7")))
                 .isTrue();
+        assertThat(waits(() -> root.get(Client.streamOf(group.topic()) + "/jobs?scan=false&id=" + id)))
+                .isFalse();
+        assertThat(waits(() -> group.post("/jobs/lookup", "{'jobs': [{'id': '" + id + "'}]}")))
+                .isFalse();
         assertThat(waits(() -> root.get(jobs + "?reason=timeout"))).isTrue();
         assertThat(waits(() -> root.get(jobs + "?task=mail"))).isTrue();
         assertThat(waits(() -> root.get(jobs + "?state=done&task=mail"))).isTrue();
@@ -95,6 +100,21 @@ class LongRequestsTest {
         assertThat(waits(() -> root.get(jobs + "/0/0"))).isFalse();
         assertThat(waits(() -> group.post("/jobs/skip", "{'jobs': [{'partition_id': 0, 'offset': 1}]}")))
                 .isFalse();
+    }
+
+    @Test
+    void aLookupByIdWaitsOnceItHasReadManyMessages() {
+        WorkGroup group = WorkGroup.create(root, root.newTopic(1), "");
+        root.post(group.topic() + "/events?split=array", "[" + "1,".repeat(2_999) + "1]")
+                .expect(201);
+        IntPredicate waitsForJob = offset -> {
+            String id = root.get(group.path() + "/jobs/0/" + offset).text("/message_id");
+            return waits(() ->
+                    group.post("/jobs/lookup", "{'jobs': [{'id': '" + id + "'}]}").has("/jobs/0/offset", offset));
+        };
+
+        assertThat(waitsForJob.test(500)).isFalse();
+        assertThat(waitsForJob.test(2_999)).isTrue();
     }
 
     @Test

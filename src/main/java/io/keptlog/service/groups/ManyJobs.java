@@ -183,7 +183,9 @@ public final class ManyJobs {
                 }
                 index += job.count;
             }
-            checkIds(unchecked);
+            if (!unchecked.isEmpty()) {
+                checkIds(unchecked);
+            }
             if (!byId.isEmpty()) {
                 placeById(byId);
             }

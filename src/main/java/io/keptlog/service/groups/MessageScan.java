@@ -66,6 +66,11 @@ final class MessageScan {
      */
     long visitSome(long fromOffset, long toOffset, Consumer<RecordReader> visitor) {
         LongComputation.awaitTimeSlice();
+        return visitWithoutPlace(fromOffset, toOffset, visitor);
+    }
+
+    /** Works like {@link #visitSome}, for a caller that decides itself when it needs a time slice. */
+    long visitWithoutPlace(long fromOffset, long toOffset, Consumer<RecordReader> visitor) {
         int messages = (int) Math.min(READ_MESSAGES, toOffset - fromOffset);
         Supplier<Slice> read = () -> log.scan(fromOffset, messages, READ_BYTES);
         try (Slice slice = messages <= FEW_MESSAGES ? read.get() : LongComputation.keepingPlace(read)) {

@@ -52,6 +52,15 @@ final class OriginalSearch {
     /** A message is usually among the first of its range, so the first read is short. */
     private static final int FIRST_READ_MESSAGES = 128;
 
+    /**
+     * A search needs no place of a {@link LongComputation} for this much work, counted in messages. That is enough for a
+     * job among a thousand that were sent together, so the usual status does not wait behind long searches.
+     */
+    private static final int SHORT_SEARCH_MESSAGES = 2_048;
+
+    /** Asking a partition for a range counts as this many messages. */
+    private static final int MESSAGES_PER_QUESTION = 32;
+
     record Original(TopicPartition where, long offset, long appendMicros) {}
 
     record Failure(TopicPartition where, KeptlogException error) {}
@@ -98,6 +107,9 @@ final class OriginalSearch {
     /** The partitions that have not been searched at all distances. */
     private final SequencedMap<PartitionSpec, TopicPartition> unfinished = new LinkedHashMap<>();
 
+    /** The work so far, counted in messages. */
+    private long work;
+
     /** @param wanted it leaves out the ids that have no time, or whose time has not come */
     OriginalSearch(
             Collection<UUID> wanted,
@@ -137,6 +149,14 @@ final class OriginalSearch {
     /** Waiting for places and answers does not count, or a busy server would make this search miss its message. */
     private boolean isOver() {
         return new Deadline(endNanos + LongComputation.waitedNanos() + questions.waitedNanos()).passed();
+    }
+
+    /** Counts the next step, and waits for a time slice if the search is no longer short. */
+    private void beginStep(long messages) {
+        work += messages;
+        if (work > SHORT_SEARCH_MESSAGES) {
+            LongComputation.awaitTimeSlice();
+        }
     }
 
     /** Goes through the missing ids in one partition, once for each distance. */
@@ -234,7 +254,7 @@ final class OriginalSearch {
         }
 
         private void handle(UUID id, Supplier<Offsets> range) {
-            LongComputation.awaitTimeSlice();
+            beginStep(MESSAGES_PER_QUESTION);
             try {
                 read(id, range.get());
             } catch (KeptlogException e) {
@@ -253,7 +273,9 @@ final class OriginalSearch {
             long start = readTo;
             while (readTo < range.to && missing.contains(id) && !isOver()) {
                 long to = Math.min(range.to, readTo + Math.max(FIRST_READ_MESSAGES, 4 * (readTo - start)));
-                readTo = Math.min(to, scans.apply(where).visitSome(readTo, to, this::take));
+                // A few messages can be large, so no read counts for less than the first one.
+                beginStep(Math.max(FIRST_READ_MESSAGES, to - readTo));
+                readTo = Math.min(to, scans.apply(where).visitWithoutPlace(readTo, to, this::take));
             }
         }
 

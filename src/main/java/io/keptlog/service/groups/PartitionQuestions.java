@@ -37,6 +37,9 @@ final class PartitionQuestions implements AutoCloseable {
     /** When no answer has come for this long, the open questions fail. */
     private static final int SILENT_MILLIS = 2_000;
 
+    private static final Comparator<Question<?>> BY_RANK =
+            Comparator.<Question<?>>comparingInt(one -> one.rank).thenComparingLong(one -> one.number);
+
     /** The open calls to each partition. All searches of a server share one instance. Thread-safe. */
     static final class OpenCalls {
         private final Map<Long, Semaphore> byIncarnation =
@@ -109,8 +112,7 @@ final class PartitionQuestions implements AutoCloseable {
     private final OpenCalls openCalls;
     private final boolean remote;
     private final int atOnce;
-    private final Queue<Question<?>> unasked = new PriorityQueue<>(
-            Comparator.<Question<?>>comparingInt(one -> one.rank).thenComparingLong(one -> one.number));
+    private final Queue<Question<?>> unasked = new PriorityQueue<>(BY_RANK);
     private final Set<Question<?>> open = new LinkedHashSet<>();
 
     /** The open questions that are not slow. They keep those of a later rank waiting. */
