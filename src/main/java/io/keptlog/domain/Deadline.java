@@ -50,7 +50,7 @@ public record Deadline(long atNanos) {
     public void parkUntil(BooleanSupplier test) {
         boolean interrupted = false;
         while (!test.getAsBoolean() && !passed()) {
-            if (remainingNanos() > Sleepers.NEAR_NANOS) {
+            if (remainingNanos() > Sleepers.ROUND_NANOS / 2) {
                 Sleepers.park(this);
             } else {
                 LockSupport.parkNanos(this, remainingNanos());
@@ -164,29 +164,41 @@ public record Deadline(long atNanos) {
     }
 
     /**
-     * Threads that are parked without a timer until their deadline is near. To set and cancel a timer for a virtual thread, the JDK wakes another thread
-     * twice, and nearly all waits end long before their deadline.
+     * Threads that are parked without a timer, until the last round before their deadline wakes them. To set and cancel a timer for a virtual
+     * thread, the JDK wakes another thread twice, and nearly all waits end long before their deadline.
      */
     private static final class Sleepers {
-        static final long NEAR_NANOS = 1_000_000_000;
+        static final long ROUND_NANOS = 500_000_000;
         private static final Map<Thread, Deadline> PARKED = new ConcurrentHashMap<>(1_024);
 
+        /** A round sets this before it looks at the threads, and a thread reads it after it has added itself. So no round misses one. */
+        private static volatile long nextRoundNanos = System.nanoTime();
+
         static {
-            new PeriodicTask("deadlines", Duration.ofNanos(NEAR_NANOS / 2), Sleepers::wakeNear).start(Duration.ZERO);
+            new PeriodicTask("deadlines", Duration.ofNanos(ROUND_NANOS), Sleepers::wakeNear).start(Duration.ZERO);
         }
 
         static void park(Deadline deadline) {
             PARKED.put(Thread.currentThread(), deadline);
             try {
-                LockSupport.park(deadline);
+                if (isBeforeNextRound(deadline)) {
+                    LockSupport.parkNanos(deadline, deadline.remainingNanos());
+                } else {
+                    LockSupport.park(deadline);
+                }
             } finally {
                 PARKED.remove(Thread.currentThread());
             }
         }
 
+        private static boolean isBeforeNextRound(Deadline deadline) {
+            return deadline.atNanos - nextRoundNanos < 0;
+        }
+
         private static void wakeNear() {
+            nextRoundNanos = System.nanoTime() + ROUND_NANOS;
             PARKED.forEach((thread, deadline) -> {
-                if (deadline.remainingNanos() <= NEAR_NANOS) {
+                if (isBeforeNextRound(deadline)) {
                     LockSupport.unpark(thread);
                 }
             });

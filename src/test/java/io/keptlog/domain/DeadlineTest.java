@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
+import io.keptlog.system.harness.Await;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -13,6 +14,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -130,8 +132,26 @@ class DeadlineTest {
         assertThat(interrupted(() -> later.tryLock(lock), release::countDown)).isTrue();
     }
 
+    @Test
+    void aDoorbellEndsOneWaitHoweverOftenItHasRung() {
+        var bell = new Doorbell();
+        assertThat(bell.await(over)).isFalse();
+        bell.ring();
+        bell.ring();
+        assertThat(bell.await(over)).isTrue();
+        assertThat(bell.await(over)).isFalse();
+
+        Thread owner = Thread.currentThread();
+        Thread.ofPlatform().daemon().start(() -> {
+            Await.until("the owner waits", Duration.ofSeconds(30), () -> LockSupport.getBlocker(owner) != null);
+            bell.ring();
+        });
+        assertThat(bell.await(later)).isTrue();
+        assertThat(later.passed()).isFalse();
+    }
+
     @ParameterizedTest
-    @ValueSource(ints = {20, 1_200})
+    @ValueSource(ints = {20, 300, 1_200})
     void aParkThatNobodyEndsLastsUntilTheDeadlineInSpiteOfAnInterrupt(int millis) {
         assertTimeoutPreemptively(Duration.ofSeconds(20), () -> {
             Deadline deadline = Deadline.inMillis(millis);
