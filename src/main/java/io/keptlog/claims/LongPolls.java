@@ -8,6 +8,7 @@ import io.keptlog.claims.steps.ClaimEnvironment;
 import io.keptlog.claims.steps.StepExecutor;
 import io.keptlog.claims.steps.StepExecutor.Caller;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Doorbell;
 import io.keptlog.domain.Durability.Visibility;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.storage.PartitionLog;
@@ -16,7 +17,6 @@ import io.keptlog.storage.TailWatch;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -48,8 +48,8 @@ final class LongPolls {
      * See {@link ClaimCall.AwaitWork}.
      */
     boolean awaitWork(Deadline deadline) {
-        var wakes = new Semaphore(0);
-        Runnable wake = wakes::release;
+        var bell = new Doorbell();
+        Runnable wake = bell::ring;
         TailWatch watch = log.watch(Visibility.TOPIC);
         watch.add(wake);
         waiters.add(wake);
@@ -64,9 +64,8 @@ final class LongPolls {
                 }
                 picker.beforeNextTry(forStep);
                 long sleepMillis = Math.clamp(untilMillis - environment.nowMillis(), 1, RECHECK_MILLIS);
-                Deadline.inNanos(Math.min(TimeUnit.MILLISECONDS.toNanos(sleepMillis), deadline.remainingNanos()))
-                        .tryAcquire(wakes);
-                wakes.drainPermits();
+                bell.await(Deadline.inNanos(
+                        Math.min(TimeUnit.MILLISECONDS.toNanos(sleepMillis), deadline.remainingNanos())));
                 if (deadline.passed()) {
                     return false;
                 }

@@ -2,11 +2,11 @@
 package io.keptlog.claims.steps;
 
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Doorbell;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.CountDownLatch;
 import java.util.function.Supplier;
 
 /**
@@ -16,9 +16,9 @@ import java.util.function.Supplier;
 public final class EndWatch {
     private record Watched(long offset, long waiter) {}
 
-    private final ConcurrentSkipListMap<Watched, CountDownLatch> byOffset = new ConcurrentSkipListMap<>(
+    private final ConcurrentSkipListMap<Watched, Doorbell> byOffset = new ConcurrentSkipListMap<>(
             Comparator.comparingLong(Watched::offset).thenComparingLong(Watched::waiter));
-    private final Map<Long, CountDownLatch> byWaiter = new ConcurrentHashMap<>();
+    private final Map<Long, Doorbell> byWaiter = new ConcurrentHashMap<>();
 
     /**
      * Returns the ended jobs at once if there are any. Otherwise it waits until one may have ended, the deadline has
@@ -27,10 +27,10 @@ public final class EndWatch {
      * @param ended returns those of the offsets whose jobs have ended
      */
     public long[] await(long[] offsets, long waiter, Deadline deadline, Supplier<long[]> ended) {
-        var woken = new CountDownLatch(1);
-        CountDownLatch earlier = byWaiter.put(waiter, woken);
+        var woken = new Doorbell();
+        Doorbell earlier = byWaiter.put(waiter, woken);
         if (earlier != null) {
-            earlier.countDown();
+            earlier.ring();
         }
         long[] watched = deadline.passed() ? new long[0] : offsets;
         try {
@@ -38,7 +38,7 @@ public final class EndWatch {
                 byOffset.put(new Watched(offset, waiter), woken);
             }
             long[] found = ended.get();
-            return found.length == 0 && deadline.await(woken) ? ended.get() : found;
+            return found.length == 0 && woken.await(deadline) ? ended.get() : found;
         } finally {
             byWaiter.remove(waiter, woken);
             for (long offset : watched) {
@@ -52,11 +52,11 @@ public final class EndWatch {
         if (!byOffset.isEmpty()) {
             byOffset.subMap(new Watched(fromOffset, Long.MIN_VALUE), new Watched(toOffset, Long.MIN_VALUE))
                     .values()
-                    .forEach(CountDownLatch::countDown);
+                    .forEach(Doorbell::ring);
         }
     }
 
     void wakeAll() {
-        byWaiter.values().forEach(CountDownLatch::countDown);
+        byWaiter.values().forEach(Doorbell::ring);
     }
 }

@@ -3,6 +3,7 @@ package io.keptlog.service.groups;
 
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
+import io.keptlog.domain.Doorbell;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.catalog.TopicEntry;
 import io.keptlog.domain.claims.ClaimCall;
@@ -17,9 +18,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +50,7 @@ final class ClaimWaiters {
 
     private static final class Waiter {
         final int partitionId;
-        final Semaphore wakes = new Semaphore(0);
+        final Doorbell bell = new Doorbell();
 
         @Nullable
         Offer offer;
@@ -104,13 +103,13 @@ final class ClaimWaiters {
             Consumer<Runnable> sleepWrapper,
             IntFunction<Attempt> attempt) {
         var waiter = new Waiter(partitionId);
-        try (LiveReader admitted = waitingClients.admit(userId, waiter.wakes::release)) {
+        try (LiveReader admitted = waitingClients.admit(userId, waiter.bell::ring)) {
             Attempt result = Attempt.EMPTY;
             while (result != Attempt.CLAIMED && !deadline.passed() && !admitted.isStopping()) {
                 join(group, waiter);
                 result = Attempt.EMPTY;
                 try {
-                    sleepWrapper.accept(() -> deadline.tryAcquire(waiter.wakes));
+                    sleepWrapper.accept(() -> waiter.bell.await(deadline));
                     Offer offer = leave(group, waiter);
                     if (offer != null && !admitted.isStopping()) {
                         result = attempt.apply(offer.partitionId);
@@ -251,7 +250,7 @@ final class ClaimWaiters {
                 queue.idle.remove(waiter);
                 var offer = new Offer(partitionId, new CompletableFuture<>());
                 waiter.offer = offer;
-                waiter.wakes.release();
+                waiter.bell.ring();
                 return offer;
             }
         }
@@ -259,10 +258,7 @@ final class ClaimWaiters {
     }
 
     private static Attempt outcome(Offer offer) {
-        try {
-            return Deadline.inMillis(OFFER_MAX_MILLIS).get(offer.attempt);
-        } catch (ExecutionException | TimeoutException slow) {
-            return Attempt.EMPTY;
-        }
+        Deadline.inMillis(OFFER_MAX_MILLIS).parkUntilDone(offer.attempt);
+        return offer.attempt.getNow(Attempt.EMPTY);
     }
 }
