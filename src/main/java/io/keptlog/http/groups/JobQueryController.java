@@ -220,12 +220,12 @@ class JobQueryController {
             throw invalid(SCAN, "scan=false cannot be combined with 'key', because only a scan finds a key.");
         }
         Predicate<TopicEntry> mayRead = topic -> access.mayReadJobs(topic.streamId(), topic.id());
-        replies.found(
-                scan
-                        ? search.find(stream, wanted, mayRead, cursor == null ? null : SearchCursor.parse(cursor))
-                        : search.findWithoutScan(stream, wanted, mayRead),
-                exactBytes,
-                response);
+        JobIdSearch.Page page = scan
+                ? search.find(stream, wanted, mayRead, cursor == null ? null : SearchCursor.parse(cursor))
+                : search.findWithoutScan(stream, wanted, mayRead);
+        // A short search gets no check from its computation, but may have waited for the owner of a partition.
+        CallerCheck.current().ifOld();
+        replies.found(page, exactBytes, response);
     }
 
     private static MessageSearch idSearch(HttpServletRequest request) {
