@@ -6,11 +6,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.common.base.CharMatcher;
 import com.google.common.collect.ImmutableMap;
 import com.google.common.collect.Maps;
+import io.keptlog.domain.ReplyMemory;
 import io.keptlog.domain.message.EventAttributes;
 import io.keptlog.domain.message.RecordReader;
 import io.keptlog.http.aws.AwsCall;
 import io.keptlog.http.aws.XmlWriter;
-import io.keptlog.http.edge.MessageBody;
 import io.keptlog.http.groups.ShortReply;
 import io.keptlog.service.groups.Queue;
 import io.keptlog.service.groups.QueueService.Delivery;
@@ -148,11 +148,14 @@ final class MessageWriter {
         return members;
     }
 
-    /** Unlike bodies, attributes are on the heap while a slow client reads them, so large ones count against its user's memory. */
+    /**
+     * Charges the largest attributes so far to the {@link ReplyMemory}. Unlike bodies, they are on the heap while a slow
+     * client reads them.
+     */
     private void reserveFor(RecordReader message) {
         long bytes = (long) ATTRIBUTE_COPIES * message.attributesLength();
-        if (message.attributesLength() > EventAttributes.MAX_BYTES && bytes > reservedBytes) {
-            MessageBody.of(call.request()).reserve(bytes - reservedBytes);
+        if (bytes > reservedBytes) {
+            ReplyMemory.current().hold(bytes);
             reservedBytes = bytes;
         }
     }

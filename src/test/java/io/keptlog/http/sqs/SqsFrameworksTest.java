@@ -6,7 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
+import io.keptlog.domain.ReplyMemory;
+import io.keptlog.http.edge.RequestBudget;
 import io.keptlog.system.harness.Reply;
+import io.keptlog.system.harness.SqsClient;
 import java.io.IOException;
 import java.util.Base64;
 import java.util.Random;
@@ -15,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.mock.web.MockHttpServletResponse;
 
 /** The requests that real SDKs and frameworks send when something fails, and the replies that they can cope with. */
@@ -80,6 +84,27 @@ class SqsFrameworksTest extends SqsFixture {
             sqs.receive("failing", "");
             assertThat(stored(queue)).containsExactly("job");
         }
+    }
+
+    @Test
+    void aUserWithUnreadRepliesGetsLargeAttributesOnlyAfterReadingThose(@Autowired RequestBudget budget) {
+        String name = root.newUser("{'global': {'poll_messages': true, 'send_messages': true}}");
+        SqsClient slow = SqsClient.of(server(), root.login(name, "a word"), stream);
+        String members = "'MessageBody': '%s', 'MessageAttributes': {'a': {'DataType': 'String', 'StringValue': '%s'}}";
+        String large = "x".repeat(100_000);
+
+        try (ReplyMemory unread =
+                budget.replies().forRequestOf(root.get("/users/" + name).at("/id").asInt())) {
+            unread.holdAnyway(Long.MAX_VALUE);
+            slow.on("jobs", "SendMessage", members.formatted(large, "small")).expect(200);
+            slow.receive("jobs", "'VisibilityTimeout': 3600").has("/Messages/0/Body", large);
+            slow.on("jobs", "SendMessage", members.formatted("small", large)).expect(200);
+            slow.on("jobs", "ReceiveMessage", "'MessageAttributeNames': ['All']").expect(503);
+        }
+
+        slow.receive("jobs", "'WaitTimeSeconds': 20")
+                .has("/Messages/0/MessageAttributes/a/StringValue", large)
+                .has("/Messages/0/Attributes/ApproximateReceiveCount", "1");
     }
 
     @ParameterizedTest
