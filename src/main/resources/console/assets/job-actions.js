@@ -83,12 +83,14 @@ function cancel(at, job, changed) {
         const now = await post(own);
         const isCancelled = now.cancelled || (now.state === 'skipped' && now.skip_reason === undefined);
         close();
-        notice(
-          isCancelled
-            ? 'The job was cancelled.'
-            : `The job was not cancelled, because it is already ${now.state.replace('_', ' ')}.`,
-          isCancelled ? 'good' : 'bad',
-        );
+        if (!isCancelled) {
+          notice(`The job was not cancelled, because it is already ${now.state.replace('_', ' ')}.`, 'bad');
+        } else if (now.state === 'running' && job.state !== 'running') {
+          // The dialog has promised that the job never runs.
+          notice('The job had begun before it was cancelled. Its worker may still finish it.', 'bad');
+        } else {
+          notice('The job was cancelled.');
+        }
         changed({cancelled: isCancelled});
       },
       {kind: 'danger', extra: [button('Keep it', close)], label: 'Cancel the job'},

@@ -59,11 +59,7 @@ const CAUSES = {
     toJob(job.waits_behind),
     job.state === 'held' ? ', which is dead or waits for its next try.' : ', which must run first.',
   ],
-  key_limit: ({key}, group, {toList}) => [
-    'The job waits because its key is at its limit. ',
-    toList('Show the key’s running jobs', {state: 'running', key: typeof key === 'string' ? key : undefined}),
-    '.',
-  ],
+  key_limit: forKeyLimit,
   worker: forWorker,
 };
 
@@ -82,16 +78,43 @@ function forWorker(job, group, {toList}) {
   if (isPaused(group)) {
     return 'The job is ready.';
   }
-  // `at_limit` is also true if only the jobs of another key wait for their limit.
-  const {max_in_flight: maxInFlight, rate_limit: rate} = group.options;
-  if (group.at_limit && (Number(maxInFlight.value) > 0 || rate?.value)) {
+  const limits = limitsOf(group.options.max_in_flight, group.options.rate_limit);
+  // `at_limit` is also true if only other keys are at their limits. The group's `limited` counts the jobs of those keys.
+  const isFull = limits.running > 0 && group.claimed >= limits.running;
+  if (group.at_limit && limits.text && (isFull || group.limited === 0)) {
     return [
-      `The job is ready, but its ${nounOf(job)} is at one of its limits. `,
-      toList('Show the running jobs', {state: 'running'}),
-      '.',
+      `The job is ready, but its ${nounOf(job)} is at its limit${limits.text}.`,
+      limits.running > 0 && [' ', toList('Show the running jobs', {state: 'running'}), '.'],
     ];
   }
-  return STATES.ready.one;
+  return group.at_limit && limits.rate
+    ? `The job waits for a worker, or for its ${nounOf(job)}’s rate limit of ${limits.rate}.`
+    : STATES.ready.one;
+}
+
+/**
+ * @param {object} job
+ * @param {?object} group
+ * @param {Links} links
+ */
+function forKeyLimit({key}, group, {toList}) {
+  const limits = limitsOf(group?.options.max_in_flight_per_key, group?.options.rate_limit_per_key);
+  const filter = {state: 'running', key: typeof key === 'string' ? key : undefined};
+  return [
+    `The job waits because its key is at its limit${limits.text}.`,
+    (limits.running > 0 || !limits.rate) && [' ', toList('Show the key’s running jobs', filter), '.'],
+  ];
+}
+
+/**
+ * Reads the two limits of a group or of a key. `text` follows the word "limit", and is empty if neither is set.
+ * @param {{value: string}} [maxInFlight]
+ * @param {{value: string}} [rateLimit]
+ */
+function limitsOf(maxInFlight, rateLimit) {
+  const [running, rate] = [Number(maxInFlight?.value ?? 0), rateLimit?.value];
+  const named = [running > 0 && `${format.plural(running, 'job')} in flight`, rate].filter(Boolean);
+  return {running, rate, text: named.length > 0 ? ` of ${named.join(' or ')}` : ''};
 }
 
 /** A cluster names no cause until all its brokers are upgraded. */

@@ -297,7 +297,8 @@ class ConsoleBoardIT extends ConsoleFixture {
 
     @Test
     void aWaitingJobsPageNamesTheCauseAndLeadsThere() {
-        WorkGroup group = newGroup(UNORDERED + ", 'max_in_flight_per_key': 1").fill("ada", "bob", "big", "big", "eve");
+        WorkGroup group = newGroup(UNORDERED + ", 'max_in_flight': 50, 'max_in_flight_per_key': 1")
+                .fill("ada", "bob", "big", "big", "eve");
         group.say(group.claim(""), "release", "{'outcome': 'return', 'delay': '1h', 'reason': 'snoozed'}")
                 .expect(200);
         group.say(group.claim(""), "release", "{'delay': '1h', 'reason': 'timeout', 'detail': 'a trace'}")
@@ -313,10 +314,21 @@ class ConsoleBoardIT extends ConsoleFixture {
         openJob(group, 4);
         assertThat(way()).contains("The job waits for a worker.").doesNotContain("limit");
         openJob(group, 3);
-        assertThat(way()).contains("its key is at its limit");
+        assertThat(way()).contains("its key is at its limit of 1 job in flight.");
         look("key-limit");
         browser.click(".way a", "Show the key’s running jobs");
         browser.find(".job-table .opener", "0:2");
+    }
+
+    @Test
+    void aJobThatWaitsForARateLimitNamesItAndLinksToNoRunningJobs() {
+        logIn();
+        for (String option : List.of("rate_limit", "rate_limit_per_key")) {
+            WorkGroup group = newGroup(UNORDERED + ", '" + option + "': '1/1h'").fill("ada", "ada");
+            group.say(group.claim(""), "ack", "").expect(200);
+            openJob(group, 1);
+            assertThat(way()).contains("is at its limit of 1/1h.").doesNotContain("running jobs");
+        }
     }
 
     @Test

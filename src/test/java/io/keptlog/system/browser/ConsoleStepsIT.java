@@ -90,6 +90,19 @@ class ConsoleStepsIT extends ConsoleFixture {
         browser.screenshotsAtBothWidths("stale-skip");
     }
 
+    @Test
+    void cancellingSaysThatTheJobHasBegunMeanwhile() {
+        group.fill("ada");
+        browser.page(boardOf(group) + "/jobs/0/0");
+        browser.button("Cancel job");
+        browser.awaitText("dialog", "will never run the job");
+        group.claim("").expect(200);
+
+        browser.button("dialog", "Cancel job");
+
+        browser.awaitText(".notice.bad", "Its worker may still finish it.");
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aSecondPurgeAfterALostReplyMustBeConfirmedAnew(boolean ofTheStream) {
