@@ -24,7 +24,7 @@ import zipfile
 import run
 
 TARGET = run.HERE.parent / "target"
-LOADS = run.HERE / "kafka"
+LOADS = run.HERE / "loads"
 # A compiler thread that ends takes its processor time with it.
 STEADY_COMPILERS = "-XX:-UseDynamicNumberOfCompilerThreads"
 BUFFERS = ["send.buffer.bytes=-1", "receive.buffer.bytes=-1"]
@@ -131,7 +131,7 @@ class Client:
         self.server = server
         addresses = ",".join(f"127.0.0.1:{broker.port}" for broker in server.brokers)
         self.process = subprocess.Popen(
-            [*java, "io.keptlog.bench.kafka.Loads", server.name, addresses, *settings], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            [*java, "io.keptlog.bench.loads.Loads", server.name, addresses, *settings], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         print(server.brokers[0].authorization.removeprefix("Bearer "), file=self.process.stdin, flush=True)
 
     def threads_and_connections(self) -> tuple[int, int]:
@@ -183,14 +183,14 @@ def class_path_of(peer: str) -> str:
     return resolved.read_text().strip()
 
 
-def compile_loads(jar: str, kafka: str, directory: str) -> str:
-    """Returns their class path, with the client of the jar."""
+def compile_loads(jar: str, peer: str, peer_client: str, directory: str) -> str:
+    """Returns their class path, with the client of the jar and that of the peer."""
     with zipfile.ZipFile(jar) as packed:
         packed.extractall(directory, [name for name in packed.namelist() if "/io/keptlog/client/" in name or "/lib/" in name])
-    kafka_client = next(path for path in kafka.split(":") if "/kafka-clients-" in path)
     classes = f"{directory}/BOOT-INF/classes"
-    class_path = f"{classes}:{kafka_client}:{directory}/BOOT-INF/lib/*"
-    subprocess.run([run.JAVA + "c", "-proc:none", "-cp", class_path, "-d", classes, *map(str, LOADS.glob("*.java"))], check=True)
+    class_path = f"{classes}:{peer_client}:{directory}/BOOT-INF/lib/*"
+    sources = [*LOADS.glob("*.java"), *(run.HERE / peer).glob("*.java")]
+    subprocess.run([run.JAVA + "c", "-proc:none", "-cp", class_path, "-d", classes, *map(str, sources)], check=True)
     pathlib.Path(classes, "logback.xml").write_text('<configuration><root level="OFF"/></configuration>')
     return class_path
 
@@ -289,7 +289,7 @@ def measure_starts(row: Row, options: argparse.Namespace, kafka: str, commands: 
     return joined
 
 
-def line(row: Row, when: str, rounds: Rounds) -> str:
+def line(row: Row, when: str, rounds: Rounds, peer: str = "kafka") -> str:
     def figures(turn: Turn) -> list[float]:
         return {"latency": [turn.first_ms, turn.second_ms], "pause": [turn.first_ms]}.get(row.load, [turn.rate])
 
@@ -306,7 +306,7 @@ def line(row: Row, when: str, rounds: Rounds) -> str:
         return ", ".join(f"{statistics.median(each):.2f} ({min(each):.2f} to {max(each):.2f})" for each in zip(*ratios))
 
     medians = {side: Turn(*map(statistics.median, zip(*(turns[side] for turns in rounds)))) for side in rounds[0]}
-    cells = [row.title, when, cell(medians.get("keptlog")), cell(medians.get("kafka")), ratio("kafka"), ratio("baseline")]
+    cells = [row.title, when, cell(medians.get("keptlog")), cell(medians.get(peer)), ratio(peer), ratio("baseline")]
     return "| " + " | ".join(cells) + " |"
 
 
@@ -339,7 +339,8 @@ def chosen(parser: argparse.ArgumentParser, only: str, rows: list[str]) -> list[
 
 
 def client_command(options: argparse.Namespace, jar: str, kafka: str, directory: str) -> list[str]:
-    return [run.JAVA, "-Xmx1g", STEADY_COMPILERS, *shlex.split(options.client_options), "-cp", compile_loads(jar, kafka, directory)]
+    kafka_client = next(path for path in kafka.split(":") if "/kafka-clients-" in path)
+    return [run.JAVA, "-Xmx1g", STEADY_COMPILERS, *shlex.split(options.client_options), "-cp", compile_loads(jar, "kafka", kafka_client, directory)]
 
 
 def main() -> None:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.bench.kafka;
+package io.keptlog.bench.loads;
 
 import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 interface Side extends AutoCloseable {
     /**
      * @param key null for none
-     * @param idempotencyKey null for none. Kafka has no such thing, and ignores it
+     * @param idempotencyKey null for none. The peers have no such thing, and ignore it
      * @param done is called with the receipt or the failure
      */
     Future<?> send(byte[] key, String idempotencyKey, byte[] payload, BiConsumer<Object, Throwable> done);

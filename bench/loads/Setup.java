@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.bench.kafka;
+package io.keptlog.bench.loads;
 
 import java.util.Map;
 import java.util.Objects;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.bench.kafka;
+package io.keptlog.bench.loads;
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.Callable;
@@ -22,7 +23,7 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * The loads of bench/kafka.py and bench/kafka_cluster.py, the same for both systems. Arguments: {@code keptlog} or {@code kafka}, the addresses, and
+ * The loads of bench/kafka.py, kafka_cluster.py and pulsar.py, the same for all systems. Arguments: the system's name, the addresses, and
  * settings as NAME=VALUE, among them those of the {@link Setup}. With several partitions, each message has one of 10,000 keys. The
  * first line of input is the token. Each further line, "LOAD SECONDS", starts a turn, which prints "MESSAGES SECONDS", for {@code latency} also
  * the median and p99 in milliseconds, and for {@code pause} the longest wait. Only messages with a receipt count, and a failure ends the program.
@@ -59,15 +60,25 @@ public final class Loads {
                 .map(each -> each.split("=", 2))
                 .forEach(each -> settings.put(each[0], each[1]));
         Setup setup = Setup.takeFrom(settings);
-        try (Side side = arguments[0].equals("kafka")
-                ? new KafkaSide(arguments[1], setup, settings)
-                : new KeptlogSide(arguments[1], token, setup, settings)) {
+        try (Side side = arguments[0].equals("keptlog")
+                ? new KeptlogSide(arguments[1], token, setup, settings)
+                : peer(arguments[0], arguments[1], setup, settings)) {
             var loads = new Loads(side, setup);
             for (String line = in.readLine(); line != null; line = in.readLine()) {
                 String[] turn = line.split(" ", 2);
                 System.out.println(loads.turn(turn[0], TimeUnit.SECONDS.toNanos(Long.parseLong(turn[1]))));
             }
         }
+    }
+
+    /** Finds a peer's side by its name, because only one peer's client is on the class path. */
+    private static Side peer(String name, String addresses, Setup setup, Map<String, String> settings)
+            throws ReflectiveOperationException {
+        String type = Character.toUpperCase(name.charAt(0)) + name.substring(1) + "Side";
+        return Class.forName(Loads.class.getPackageName() + "." + type)
+                .asSubclass(Side.class)
+                .getDeclaredConstructor(String.class, Setup.class, Map.class)
+                .newInstance(addresses, setup, settings);
     }
 
     private String turn(String load, long nanos) throws Exception {

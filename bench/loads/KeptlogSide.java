@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.keptlog.bench.kafka;
+package io.keptlog.bench.loads;
 
 import io.keptlog.client.KeptlogClient;
 import io.keptlog.client.Message;
