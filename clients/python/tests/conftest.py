@@ -43,9 +43,12 @@ def short_grace(monkeypatch):
 
 
 @pytest.fixture
-def own_clients(keptlog_server, monkeypatch):
+def own_clients(keptlog_server):
     """Lets queues use their own clients again. They still get the test's stream from its variable."""
-    monkeypatch.setattr(keptlog._registry, "redirect", None)
+    # The shared monkeypatch would undo this after the server's fixture has ended, and so bring its redirect back.
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(keptlog._registry, "redirect", None)
+        yield
 
 
 @pytest.fixture
