@@ -696,15 +696,75 @@
           <java>
             <!-- These are in checks/lint/exempt.properties, and keep the layout of an earlier version of the formatter. -->
             <excludes>
+              <exclude>src/test/**/AlertRulesTest.java</exclude>
+              <exclude>src/test/**/ArchitectureTest.java</exclude>
+              <exclude>src/test/**/AuditLogTest.java</exclude>
+              <exclude>src/test/**/BookieMonitorTest.java</exclude>
+              <exclude>src/test/**/BookieRacksTest.java</exclude>
+              <exclude>src/test/**/Browser.java</exclude>
+              <exclude>src/test/**/CatalogJsonTest.java</exclude>
               <exclude>src/test/**/ChurnIT.java</exclude>
+              <exclude>src/test/**/Clients.java</exclude>
+              <exclude>src/test/**/ClusterCatalogTest.java</exclude>
+              <exclude>src/test/**/ClusterHttpTest.java</exclude>
+              <exclude>src/test/**/ClusterIT.java</exclude>
+              <exclude>src/test/**/CommandsTest.java</exclude>
+              <exclude>src/test/**/CompletionCommandTest.java</exclude>
+              <exclude>src/test/**/ConsoleAccessIT.java</exclude>
+              <exclude>src/test/**/ConsoleClusterIT.java</exclude>
+              <exclude>src/test/**/ConsoleLooksIT.java</exclude>
+              <exclude>src/test/**/ConsoleWorkIT.java</exclude>
+              <exclude>src/test/**/DamagedJournalsIT.java</exclude>
+              <exclude>src/test/**/DebianPackageIT.java</exclude>
               <exclude>src/test/**/DocumentedBlocksTest.java</exclude>
+              <exclude>src/test/**/DocumentedCommandsIT.java</exclude>
+              <exclude>src/test/**/ErrorWriterTest.java</exclude>
+              <exclude>src/test/**/ErrorsOverHttpTest.java</exclude>
+              <exclude>src/test/**/ExamplesIT.java</exclude>
+              <exclude>src/test/**/ExplainInAClusterTest.java</exclude>
+              <exclude>src/test/**/Faults.java</exclude>
+              <exclude>src/test/**/FileCatalogTest.java</exclude>
+              <exclude>src/test/**/FileOffsetStoreTest.java</exclude>
+              <exclude>src/test/**/GracefulStopIT.java</exclude>
+              <exclude>src/test/**/HandoverBenchIT.java</exclude>
+              <exclude>src/test/**/IdempotentAppendContract.java</exclude>
+              <exclude>src/test/**/IggySdkTest.java</exclude>
+              <exclude>src/test/**/JsonCodecBenchmark.java</exclude>
+              <exclude>src/test/**/LedgerLogTest.java</exclude>
+              <exclude>src/test/**/LiveReadingTest.java</exclude>
+              <exclude>src/test/**/LostBookiesTest.java</exclude>
+              <exclude>src/test/**/ManyPartitionsIT.java</exclude>
+              <exclude>src/test/**/MetricsTest.java</exclude>
+              <exclude>src/test/**/NumbersTest.java</exclude>
+              <exclude>src/test/**/OffsetLedgerContractTest.java</exclude>
+              <exclude>src/test/**/OpenApiExamplesTest.java</exclude>
+              <exclude>src/test/**/OpenApiFileTest.java</exclude>
+              <exclude>src/test/**/PartitionOwnershipTest.java</exclude>
+              <exclude>src/test/**/PasswordCheckTest.java</exclude>
+              <exclude>src/test/**/ReadmeTourIT.java</exclude>
+              <exclude>src/test/**/RefusalsTest.java</exclude>
+              <exclude>src/test/**/SampleData.java</exclude>
+              <exclude>src/test/**/ScrubberTest.java</exclude>
+              <exclude>src/test/**/SegmentedLogFaultTest.java</exclude>
               <exclude>src/test/**/SendMessagesGenerator.java</exclude>
+              <exclude>src/test/**/SendMessagesOracle.java</exclude>
               <exclude>src/test/**/SendMessagesPropertyTest.java</exclude>
+              <exclude>src/test/**/ServerCommandsTest.java</exclude>
+              <exclude>src/test/**/SimulatedNames.java</exclude>
+              <exclude>src/test/**/SoakIT.java</exclude>
+              <exclude>src/test/**/SystemControllerTest.java</exclude>
+              <exclude>src/test/**/TerminalTest.java</exclude>
+              <exclude>src/test/**/TestLogs.java</exclude>
+              <exclude>src/test/**/TokenControllerTest.java</exclude>
+              <exclude>src/test/**/UnconfirmedOffsetTest.java</exclude>
+              <exclude>src/test/**/VerifierTest.java</exclude>
+              <exclude>src/test/**/ZooKeeperTlsIT.java</exclude>
+              <exclude>src/test/**/browser/Network.java</exclude>
               <exclude>src/test/**/history/Client.java</exclude>
             </excludes>
             <palantirJavaFormat>
-              <!-- Newer versions lay out 300 files differently, among them exempt ones. checks/format.sh runs it on JDK 25. -->
-              <version>2.71.0</version>
+              <!-- checks/format.sh runs it on JDK 25. -->
+              <version>2.103.0</version>
             </palantirJavaFormat>
             <licenseHeader>
               <content>// SPDX-License-Identifier: Apache-2.0</content>

@@ -128,7 +128,7 @@
           <java>
             <palantirJavaFormat>
               <!-- It is the version of the server's build. Without one, Spotless would choose by the Java that Maven runs on. -->
-              <version>2.71.0</version>
+              <version>2.103.0</version>
             </palantirJavaFormat>
             <licenseHeader>
               <content>// SPDX-License-Identifier: Apache-2.0</content>
