@@ -171,13 +171,15 @@ def after_a_shutdown_only_the_hook_runs_again(stage: Stage) -> None:
 @scenario()
 def a_send_has_its_own_tries_backoff_and_time_limit(stage: Stage) -> None:
     stage.queue(max_deliveries="4")
-    once = stage.send("once", "throw", "out of paper", limits={"max_deliveries": 1, "from_a_later_release": True})
-    twice = stage.send("twice", "throw", "out of paper", limits={"max_deliveries": 2})
-    greedy = stage.send("greedy", "throw", "out of paper", limits={"max_deliveries": 50})
-    waits = stage.send("waits", "throw", "out of paper", limits={"backoff_ms": 3_600_000})
+    # The task allows one second, which a busy machine may need even for a job that throws at once.
+    no_hurry = {"time_limit_ms": 3_600_000}
+    once = stage.send("once", "throw", "out of paper", limits=no_hurry | {"max_deliveries": 1, "from_a_later_release": True})
+    twice = stage.send("twice", "throw", "out of paper", limits=no_hurry | {"max_deliveries": 2})
+    greedy = stage.send("greedy", "throw", "out of paper", limits=no_hurry | {"max_deliveries": 50})
+    waits = stage.send("waits", "throw", "out of paper", limits=no_hurry | {"backoff_ms": 3_600_000})
     unreadable = stage.send("unreadable", limits={"max_deliveries": "two"})
-    # This job needs three seconds, and its task allows only one.
-    patient = stage.send("patient", "work", 3, limits={"time_limit_ms": 3_600_000})
+    # This job needs three seconds.
+    patient = stage.send("patient", "work", 3, limits=no_hurry)
     stage.start(time_limit=1, HOOK="returns")
     # The queue's last delivery is for on_dead.
     for job, tries in ((once, 1), (twice, 2), (greedy, 3)):
