@@ -31,9 +31,7 @@ class LongChecksTest {
     @Test
     void aRunGoesOnWhereItWasInterruptedAndRepeatsAFailureOnlyOnRequest() throws IOException {
         // The last step leaves a process in another session, and sends SIGTERM to the runner.
-        Files.writeString(
-                checkout.resolve("plan"),
-                """
+        Files.writeString(checkout.resolve("plan"), """
                 part one alone 1
                 step good 60 echo good $TEST_SEED >> target/ran
                 step bad 60 echo bad $TEST_SEED >> target/ran; test -e target/mended
@@ -63,9 +61,7 @@ class LongChecksTest {
 
     @Test
     void aStepDoesNotCountIfTheWorkingTreeHasChangedUnderIt() throws IOException {
-        Files.writeString(
-                checkout.resolve("plan"),
-                """
+        Files.writeString(checkout.resolve("plan"), """
                 part one alone 1
                 step first 60 echo first >> target/ran
                 step second 60 echo second >> target/ran; test -e target/edited || touch target/edited edit

@@ -155,7 +155,7 @@ public class AccessControl {
             return new Actor(userId, caller.personalToken(), caller.outside() != null, state -> {});
         }
         Consumer<CatalogState> check = changing(userId);
-        var unused = users.provided(check);
+        var _ = users.provided(check);
         return new Actor(caller.userId(), caller.personalToken(), caller.outside() != null, check);
     }
 
@@ -165,7 +165,7 @@ public class AccessControl {
      * check.
      */
     public void createCredential() {
-        var unused = users.provided(actingFor(caller().userId())::requireMayCreateCredential);
+        var _ = users.provided(actingFor(caller().userId())::requireMayCreateCredential);
     }
 
     /** The users whom the caller may change, sorted by id. */

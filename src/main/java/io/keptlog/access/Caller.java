@@ -67,7 +67,11 @@ public record Caller(
      * @param key the key that signed the token
      */
     public record Session(
-            String jwtId, long expirySeconds, int generation, @Nullable String madeFrom, SigningKey key) {}
+            String jwtId,
+            long expirySeconds,
+            int generation,
+            @Nullable String madeFrom,
+            SigningKey key) {}
 
     static Caller of(UserEntry user, @Nullable Session session) {
         return new Caller(user.id(), user.username(), session, session == null ? null : session.madeFrom());

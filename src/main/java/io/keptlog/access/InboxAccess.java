@@ -57,7 +57,7 @@ public final class InboxAccess {
             if (now == null || now.streamId() != inbox.streamId() || now.topicId() != inbox.topicId()) {
                 throw unknown();
             }
-            var unused = creator(inbox);
+            var _ = creator(inbox);
         };
         int part = inbox.entry().sha256Hex().hashCode() | Integer.MIN_VALUE;
         var url = new Caller.Url(

@@ -156,7 +156,7 @@ public final class ReadLinks {
                     if (!key.equals(keys.current())) {
                         throw ended("This read link has ended, because the server's signing key was rotated.");
                     }
-                    var unused = creator(link);
+                    var _ = creator(link);
                 });
         return new Caller(user.id(), user.username(), null, null, url, null);
     }
@@ -191,15 +191,13 @@ public final class ReadLinks {
         }
         authenticator.requireCompleteCatalog();
         UserEntry user = activeUser(link.userId());
-        boolean sameCredential =
-                switch (link.madeBy()) {
-                    case BY_TOKEN ->
-                        user.tokens().values().stream()
-                                .anyMatch(token -> firstBits(token.sha256Hex()) == link.credential());
-                    case BY_PASSWORD -> user.generation() == link.credential();
-                    case BY_IDENTITY -> authenticator.hasIdentity(user.id(), link.credential());
-                    default -> false;
-                };
+        boolean sameCredential = switch (link.madeBy()) {
+            case BY_TOKEN ->
+                user.tokens().values().stream().anyMatch(token -> firstBits(token.sha256Hex()) == link.credential());
+            case BY_PASSWORD -> user.generation() == link.credential();
+            case BY_IDENTITY -> authenticator.hasIdentity(user.id(), link.credential());
+            default -> false;
+        };
         if (!sameCredential) {
             throw ended("This read link has ended, because the token or password that made it is no longer valid.");
         }

@@ -50,7 +50,8 @@ public final class SignatureCheck {
      *
      * @param isUnchecked whether this is a key that a server for development does not know, and so accepts with any secret
      */
-    public record Signer(SignatureV4 signature, AccessKey key, @Nullable TemporaryKey temporary, boolean isUnchecked) {
+    public record Signer(
+            SignatureV4 signature, AccessKey key, @Nullable TemporaryKey temporary, boolean isUnchecked) {
         public Caller caller() {
             return temporary == null ? Caller.of(key.user(), null) : temporary.caller();
         }
@@ -127,7 +128,7 @@ public final class SignatureCheck {
     public void recheck(Signer signer) {
         TemporaryKey temporary = signer.temporary();
         if (temporary != null) {
-            var unused = temporaryKeys.require(temporary.id(), temporary.sessionToken());
+            var _ = temporaryKeys.require(temporary.id(), temporary.sessionToken());
         } else if (!signer.isUnchecked()) {
             requireSame(signer.key(), activeKey(signer.signature().keyId()));
         }

@@ -66,7 +66,7 @@ public final class ArchiveCheck {
      * could be false, so the check runs once more.
      */
     public static Report run(ObjectStore store, ProgressListener progress) throws IOException {
-        var unused = ArchiveMarker.read(store);
+        var _ = ArchiveMarker.read(store);
         Report report = new ArchiveCheck(store).check(progress);
         boolean cleaned =
                 !report.findings.isEmpty() && new Commits(store).span().oldest() > report.oldestCommit;
@@ -121,8 +121,8 @@ public final class ArchiveCheck {
         }
         if (state != null) {
             try {
-                var unused = state.manifest().catalogState();
-                var unusedOffsets = state.manifest().offsets().decompress();
+                var _ = state.manifest().catalogState();
+                var _ = state.manifest().offsets().decompress();
             } catch (DamagedArchiveException e) {
                 found(e.getMessage());
                 return null;

@@ -69,6 +69,6 @@ final class ArchiveProbe implements AutoCloseable {
 
     @Override
     public void close() {
-        boolean unused = task.end(Duration.ZERO);
+        boolean _ = task.end(Duration.ZERO);
     }
 }

@@ -47,7 +47,7 @@ final class ArchiveWaiters {
         waiting.incrementAndGet();
         lock.lock();
         try {
-            boolean unused = deadline.await(
+            boolean _ = deadline.await(
                     changed,
                     () -> Backlog.archivedEnd(confirmed.get(), ref, incarnation) >= endOffset
                             || ended.getAsBoolean()

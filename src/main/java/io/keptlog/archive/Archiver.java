@@ -139,7 +139,7 @@ public final class Archiver implements RunningArchive {
                 open.housekeeper.startIfDue();
             }
             while (!is(State.REFUSED) && !due.getAsBoolean()) {
-                boolean unused = shutdown.await(Stage.LAST_COMMIT, Deadline.in(CHECK_EVERY));
+                boolean _ = shutdown.await(Stage.LAST_COMMIT, Deadline.in(CHECK_EVERY));
             }
         }
         attempt(this::release);
@@ -251,7 +251,7 @@ public final class Archiver implements RunningArchive {
         OpenArchive known = openArchive;
         if (known == null) {
             store = store == null ? settings.url().open() : store;
-            var unused = ArchiveMarker.read(store);
+            var _ = ArchiveMarker.read(store);
             var committer = new Committer(store, source, settings.forCommits(), uploadThrottle(), clock);
             var housekeeper = new Housekeeper(committer, store, settings, clock, shutdown, () -> is(State.FAILING));
             known = new OpenArchive(committer, housekeeper, backlog.sharesDeviceWith(store));

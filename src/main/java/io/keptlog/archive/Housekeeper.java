@@ -145,7 +145,7 @@ final class Housekeeper {
         boolean wasAway = false;
         do {
             try {
-                var unused = ArchiveMarker.read(store);
+                var _ = ArchiveMarker.read(store);
                 break;
             } catch (IOException | RuntimeException | Error e) {
                 LOG.debug("The archive still cannot be read: {}", e.toString());

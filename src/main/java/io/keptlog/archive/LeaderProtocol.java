@@ -15,7 +15,9 @@ final class LeaderProtocol {
     private LeaderProtocol() {}
 
     /** A request to the leader. Exactly one of its two members is not null. */
-    record Request(@JsonProperty("poll") @Nullable Heartbeat heartbeat, @Nullable AwaitRequest write) {}
+    record Request(
+            @JsonProperty("poll") @Nullable Heartbeat heartbeat,
+            @Nullable AwaitRequest write) {}
 
     /**
      * The report that every broker sends to the leader twice a second.

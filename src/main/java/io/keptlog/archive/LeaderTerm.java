@@ -146,7 +146,7 @@ final class LeaderTerm {
     AwaitResponse answer(AwaitRequest wait, Deadline deadline) {
         if (backlog.isGone(wait.ref(), wait.incarnation())) {
             // The writer's broker may know a partition that this one has not heard of yet.
-            var unused = cluster.catalog().latest();
+            var _ = cluster.catalog().latest();
         }
         boolean archived = await(wait, deadline);
         ArchivedLog log = Backlog.archived(archiver.confirmed(), wait.ref(), wait.incarnation());

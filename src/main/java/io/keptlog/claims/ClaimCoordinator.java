@@ -147,7 +147,7 @@ public final class ClaimCoordinator implements AutoCloseable {
     private void tick(Key key, PartitionClaims claims) {
         try {
             // A broker that wakes from a pause must not end jobs by a group's former settings.
-            var unused = environment.catalog().current();
+            var _ = environment.catalog().current();
             claims.tick();
         } catch (KeptlogException | StepExecutor.Unloaded e) {
             // The partition has moved or cannot be written. The next client call meets the same error and reports it.

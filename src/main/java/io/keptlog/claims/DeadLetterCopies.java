@@ -289,9 +289,10 @@ final class DeadLetterCopies {
      */
     void requireInStep(Predicate<DeadLetterCopy.Partition> wanted, Deadline deadline) {
         try {
-            if (executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
-                                    .removals()
-                                    .size())
+            if (executor.step(
+                                    Caller.READ_ONLY,
+                                    deadline,
+                                    machine -> machine.state().removals().size())
                             .result()
                     >= Change.Removals.AT_ONCE_MAX) {
                 remove(deadline);
@@ -524,9 +525,10 @@ final class DeadLetterCopies {
     }
 
     private Map<DeadLetterCopy.Partition, Long> oldestCopies(JobCategory category, Deadline deadline) {
-        return executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
-                        .window
-                        .oldestCopies(category))
+        return executor.step(
+                        Caller.READ_ONLY,
+                        deadline,
+                        machine -> machine.state().window.oldestCopies(category))
                 .result();
     }
 

@@ -255,7 +255,7 @@ final class GroupLimiter {
     }
 
     private InFlightCount countOf(long incarnation) {
-        return counts.computeIfAbsent(incarnation, unused -> new InFlightCount());
+        return counts.computeIfAbsent(incarnation, _ -> new InFlightCount());
     }
 
     /**

@@ -298,8 +298,9 @@ final class GroupRewind {
     private void endLeases() {
         state.claims.cutAt(0, machine.now().millis());
         machine.transitions.markBegun(window.all(JobCategory.RUNNING, 0).toList());
-        ClaimState.transitions(window.all(JobCategory.RUNNING, 0).toList(), job -> DeliveryState.waiting(job)
-                        .uncounted())
+        ClaimState.transitions(
+                        window.all(JobCategory.RUNNING, 0).toList(),
+                        job -> DeliveryState.waiting(job).uncounted())
                 .forEach(machine.changes::make);
         machine.ends.end(OffsetRanges.of(Longs.toArray(state.cancelled)), JobEnds.Cause.SKIPPED);
     }

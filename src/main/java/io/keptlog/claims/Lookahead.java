@@ -65,7 +65,7 @@ final class Lookahead {
         try {
             return fetcher.readAhead(machine, () -> {
                 // Add the new jobs to the fair queues now, while their pages are still unpacked.
-                boolean unused = machine.state().window.lines.lineUp(KeyLines.LOOKAHEAD_MAX);
+                boolean _ = machine.state().window.lines.lineUp(KeyLines.LOOKAHEAD_MAX);
                 return intake.backlog() - machine.state().window.lines.limitedJobs() < KeyLines.LOOKAHEAD_MAX
                         && intake.readingCanHelp()
                         && intake.nextOffset() < partition.log().status().visibleEnd();

@@ -34,7 +34,7 @@ final class NameCalls {
 
     CurrentJob find(ClaimCall.FindName call, Deadline deadline) {
         long end = log.status().visibleEnd();
-        boolean unused = operators.refresh(
+        boolean _ = operators.refresh(
                 Caller.READ_ONLY,
                 deadline,
                 machine -> machine.intake.nextOffset() < end && limiter.hasRoomToReadAhead());

@@ -127,7 +127,7 @@ final class OperatorCalls implements ReadAhead {
     private boolean readsForCounts(ClaimMachine machine) {
         KeyLines lines = machine.state().window.lines;
         // The counts go on behind the jobs of keys at their limit, because those say nothing about the other keys.
-        boolean unused = lines.limits.areOn() && lines.lineUp(COUNTED_BACKLOG_MAX);
+        boolean _ = lines.limits.areOn() && lines.lineUp(COUNTED_BACKLOG_MAX);
         int backlogMax = machine.expiry.expectsMore() ? LISTED_BACKLOG_MAX : COUNTED_BACKLOG_MAX;
         return readsCarried(machine)
                 || (machine.intake.backlog() - lines.limitedJobs() < backlogMax && !machine.intake.restIsDelayed());
@@ -138,9 +138,10 @@ final class OperatorCalls implements ReadAhead {
         if (!call.includeSkipped()) {
             copies.requireInStep(deadline);
         }
-        return executor.step(Caller.READ_ONLY, deadline, machine -> new GroupRewind(
-                                partition, machine, call, fetcher.actions())
-                        .repeatable())
+        return executor.step(
+                        Caller.READ_ONLY,
+                        deadline,
+                        machine -> new GroupRewind(partition, machine, call, fetcher.actions()).repeatable())
                 .result();
     }
 
@@ -163,7 +164,7 @@ final class OperatorCalls implements ReadAhead {
         long end = partition.log().status().visibleEnd();
         // Read ahead and ask the dead letter queues first. The group's balance must include what those queues have
         // finished, and must not count messages for other groups as discarded.
-        boolean unused = refresh(Caller.SERVER, deadline, this::mayReadAhead);
+        boolean _ = refresh(Caller.SERVER, deadline, this::mayReadAhead);
 
         Step<Boolean> step = executor.step(Caller.SERVER, deadline, machine -> {
             LogStatus log = partition.log().status();
@@ -182,7 +183,7 @@ final class OperatorCalls implements ReadAhead {
     }
 
     private <T> T count(Deadline deadline, BiFunction<ClaimMachine, LogStatus, T> report) {
-        boolean unused = refresh(Caller.READ_ONLY, deadline, this::mayReadAhead);
+        boolean _ = refresh(Caller.READ_ONLY, deadline, this::mayReadAhead);
         LogStatus status = partition.log().status();
         return executor.step(Caller.READ_ONLY, deadline, machine -> report.apply(machine, status))
                 .result();
@@ -217,15 +218,18 @@ final class OperatorCalls implements ReadAhead {
                 machine -> needsLog
                         && machine.intake.backlog() < LISTED_BACKLOG_MAX
                         && machine.intake.nextOffset() < horizon);
-        return executor.step(Caller.READ_ONLY, deadline, machine -> new JobSearch(machine.state(), call.choice())
-                        .list(
-                                call.fromOffset(),
-                                more || machine.intake.nextOffset() >= horizon
-                                        ? machine.intake.nextOffset()
-                                        : Long.MAX_VALUE,
-                                call.limit(),
-                                machine.now().wallMillis(),
-                                job -> running.describe(machine, job)))
+        return executor.step(
+                        Caller.READ_ONLY,
+                        deadline,
+                        machine -> new JobSearch(machine.state(), call.choice())
+                                .list(
+                                        call.fromOffset(),
+                                        more || machine.intake.nextOffset() >= horizon
+                                                ? machine.intake.nextOffset()
+                                                : Long.MAX_VALUE,
+                                        call.limit(),
+                                        machine.now().wallMillis(),
+                                        job -> running.describe(machine, job)))
                 .result();
     }
 
@@ -289,7 +293,7 @@ final class OperatorCalls implements ReadAhead {
     long clearLost(Deadline deadline) {
         // Counts can show losses that only a read-only view has found. Read ahead as the server first, so that those
         // losses are recorded and can be cleared.
-        boolean unused = refresh(Caller.SERVER, deadline, this::readsForCounts);
+        boolean _ = refresh(Caller.SERVER, deadline, this::readsForCounts);
         Step<Long> step = executor.step(Caller.SERVER, deadline, machine -> machine.ends.clearLost());
         executor.await(step, deadline);
         return step.result();
@@ -325,7 +329,7 @@ final class OperatorCalls implements ReadAhead {
     @Override
     public void readTowards(ClaimMachine machine, long offset) {
         if (machine.intake.nextOffset() <= offset) {
-            boolean unused = readAhead(
+            boolean _ = readAhead(
                     Caller.READ_ONLY, machine, same -> machine.intake.nextOffset() <= offset && mayReadAhead(machine));
         }
     }

@@ -128,71 +128,70 @@ final class PartitionClaims {
                 || call instanceof ClaimCall.OldestNeededCopy)) {
             usedAtMillis = environment.nowMillis();
         }
-        Object reply =
-                switch (call) {
-                    case ClaimCall.Claim c -> workers.claim(c, deadline);
-                    case ClaimCall.Acknowledge c -> workers.acknowledge(c, deadline);
-                    case ClaimCall.Release c -> workers.release(c, deadline);
-                    case ClaimCall.Extend c -> workers.extend(c, deadline);
-                    case ClaimCall.Fill c -> workers.fill(c, deadline);
-                    case ClaimCall.Reclaim c -> workers.reclaim(c, deadline);
-                    case ClaimCall.Report c -> workers.report(c, deadline);
-                    case ClaimCall.Withdraw c -> workers.withdraw(c, deadline);
-                    case ClaimCall.Receive c -> queue.receive(c, deadline);
-                    case ClaimCall.Delete c -> queue.delete(c, deadline);
-                    case ClaimCall.ChangeVisibility c -> queue.changeVisibility(c, deadline);
-                    case ClaimCall.AwaitWork c -> polls.awaitWork(deadline);
-                    case ClaimCall.AcquirePermit c -> limits.acquire(c.jobs(), deadline);
-                    case ClaimCall.CommitPermit c -> limits.commit(c);
-                    case ClaimCall.AwaitPermit c -> limits.awaitRoom(deadline);
-                    case ClaimCall.LeasesEnded c -> {
-                        limits.wakeAll();
-                        yield true;
-                    }
-                    case ClaimCall.IsAtLimit c -> limits.isAtLimit(deadline);
-                    case ClaimCall.IsStalled c -> limits.isStalled(c.millis(), deadline);
-                    case ClaimCall.CountUsage c ->
-                        executor.step(c.forWorker() ? Caller.WORKER : Caller.READ_ONLY, deadline, ClaimMachine::usage)
-                                .result();
-                    case ClaimCall.Inspect c -> operators.inspect(deadline);
-                    case ClaimCall.CountMessages c -> operators.countMessages(deadline);
-                    case ClaimCall.ListJobs c -> operators.list(c, deadline);
-                    case ClaimCall.FindJob c ->
-                        history.find(List.of(c), null, deadline).statuses().getFirst();
-                    case ClaimCall.FindJobs c -> history.find(c.jobs(), c.resultBytes(), deadline);
-                    case ClaimCall.AwaitEnds c -> history.awaitEnds(c, deadline);
-                    case ClaimCall.ListEnded c -> history.list(c, deadline);
-                    case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
-                    case ClaimCall.ListResults c -> results.list(c, deadline);
-                    case ClaimCall.KeepResults c -> batchResults.keep(c, deadline);
-                    case ClaimCall.FindLabels c -> results.findLabels(c, deadline);
-                    case ClaimCall.ReadLabels c -> results.readLabels(c, deadline);
-                    case ClaimCall.NoteResultLoss c -> results.noteLoss(c.cause(), deadline);
-                    case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
-                    case ClaimCall.Repeat c ->
-                        environment
-                                .actions()
-                                .get()
-                                .rewinding(partition.log().spec(), deadline, () -> operators.rewind(c, deadline));
-                    case ClaimCall.CancelDeletions c ->
-                        environment.actions().get().rewinding(partition.log().spec(), deadline, () -> true);
-                    case ClaimCall.Decide c -> operators.decide(c, deadline);
-                    case ClaimCall.CancelJobs c -> operators.cancel(c.offsets(), deadline);
-                    case ClaimCall.CancelName c -> names.cancel(c, deadline);
-                    case ClaimCall.FindName c -> names.find(c, deadline);
-                    case ClaimCall.ClearLost c -> operators.clearLost(deadline);
-                    case ClaimCall.Unblock c -> operators.unblock(c, deadline);
-                    case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);
-                    case ClaimCall.FinishRemovals c -> {
-                        copies.finishRemovals(deadline);
-                        yield true;
-                    }
-                    case ClaimCall.ListFinished c -> redrives.listFinished(c, deadline);
-                    case ClaimCall.ListMovable c -> redrives.listMovable(c, deadline);
-                    case ClaimCall.Remove c -> redrives.remove(c, deadline);
-                    case ClaimCall.Recall c -> redrives.recall(c, deadline);
-                    case ClaimCall.Purge c -> operators.purge(deadline);
-                };
+        Object reply = switch (call) {
+            case ClaimCall.Claim c -> workers.claim(c, deadline);
+            case ClaimCall.Acknowledge c -> workers.acknowledge(c, deadline);
+            case ClaimCall.Release c -> workers.release(c, deadline);
+            case ClaimCall.Extend c -> workers.extend(c, deadline);
+            case ClaimCall.Fill c -> workers.fill(c, deadline);
+            case ClaimCall.Reclaim c -> workers.reclaim(c, deadline);
+            case ClaimCall.Report c -> workers.report(c, deadline);
+            case ClaimCall.Withdraw c -> workers.withdraw(c, deadline);
+            case ClaimCall.Receive c -> queue.receive(c, deadline);
+            case ClaimCall.Delete c -> queue.delete(c, deadline);
+            case ClaimCall.ChangeVisibility c -> queue.changeVisibility(c, deadline);
+            case ClaimCall.AwaitWork c -> polls.awaitWork(deadline);
+            case ClaimCall.AcquirePermit c -> limits.acquire(c.jobs(), deadline);
+            case ClaimCall.CommitPermit c -> limits.commit(c);
+            case ClaimCall.AwaitPermit c -> limits.awaitRoom(deadline);
+            case ClaimCall.LeasesEnded c -> {
+                limits.wakeAll();
+                yield true;
+            }
+            case ClaimCall.IsAtLimit c -> limits.isAtLimit(deadline);
+            case ClaimCall.IsStalled c -> limits.isStalled(c.millis(), deadline);
+            case ClaimCall.CountUsage c ->
+                executor.step(c.forWorker() ? Caller.WORKER : Caller.READ_ONLY, deadline, ClaimMachine::usage)
+                        .result();
+            case ClaimCall.Inspect c -> operators.inspect(deadline);
+            case ClaimCall.CountMessages c -> operators.countMessages(deadline);
+            case ClaimCall.ListJobs c -> operators.list(c, deadline);
+            case ClaimCall.FindJob c ->
+                history.find(List.of(c), null, deadline).statuses().getFirst();
+            case ClaimCall.FindJobs c -> history.find(c.jobs(), c.resultBytes(), deadline);
+            case ClaimCall.AwaitEnds c -> history.awaitEnds(c, deadline);
+            case ClaimCall.ListEnded c -> history.list(c, deadline);
+            case ClaimCall.ListUnfinished c -> operators.listUnfinished(c, deadline);
+            case ClaimCall.ListResults c -> results.list(c, deadline);
+            case ClaimCall.KeepResults c -> batchResults.keep(c, deadline);
+            case ClaimCall.FindLabels c -> results.findLabels(c, deadline);
+            case ClaimCall.ReadLabels c -> results.readLabels(c, deadline);
+            case ClaimCall.NoteResultLoss c -> results.noteLoss(c.cause(), deadline);
+            case ClaimCall.Repeat c when c.dryRun() -> operators.checkRewind(c, deadline);
+            case ClaimCall.Repeat c ->
+                environment
+                        .actions()
+                        .get()
+                        .rewinding(partition.log().spec(), deadline, () -> operators.rewind(c, deadline));
+            case ClaimCall.CancelDeletions c ->
+                environment.actions().get().rewinding(partition.log().spec(), deadline, () -> true);
+            case ClaimCall.Decide c -> operators.decide(c, deadline);
+            case ClaimCall.CancelJobs c -> operators.cancel(c.offsets(), deadline);
+            case ClaimCall.CancelName c -> names.cancel(c, deadline);
+            case ClaimCall.FindName c -> names.find(c, deadline);
+            case ClaimCall.ClearLost c -> operators.clearLost(deadline);
+            case ClaimCall.Unblock c -> operators.unblock(c, deadline);
+            case ClaimCall.OldestNeededCopy c -> copies.oldestNeededCopy(c.place(), deadline);
+            case ClaimCall.FinishRemovals c -> {
+                copies.finishRemovals(deadline);
+                yield true;
+            }
+            case ClaimCall.ListFinished c -> redrives.listFinished(c, deadline);
+            case ClaimCall.ListMovable c -> redrives.listMovable(c, deadline);
+            case ClaimCall.Remove c -> redrives.remove(c, deadline);
+            case ClaimCall.Recall c -> redrives.recall(c, deadline);
+            case ClaimCall.Purge c -> operators.purge(deadline);
+        };
         return call.replyType().cast(reply);
     }
 

@@ -84,7 +84,7 @@ final class RedriveCalls {
 
     private MovableOffsets movable(ClaimMachine machine, ClaimCall.ListMovable call) {
         long end = Math.min(call.toOffset(), log.status().visibleEnd());
-        boolean unused = fetcher.readAhead(
+        boolean _ = fetcher.readAhead(
                 machine, () -> machine.intake.nextOffset() < Math.min(end, call.fromOffset() + call.max()));
         long read = Math.min(end, machine.intake.nextOffset());
         long[] offsets = machine.state()
@@ -109,7 +109,7 @@ final class RedriveCalls {
         Step<Integer> step = copies.stepAndRemove(Caller.SERVER, deadline, machine -> {
             // Read up to the group's start first. Otherwise the removal would turn the unread offsets before the start
             // into jobs, and any gap among them would wrongly count as a loss.
-            boolean unused = fetcher.readAhead(
+            boolean _ = fetcher.readAhead(
                     machine,
                     () -> machine.intake.nextOffset() < machine.state().start().offset());
             return machine.decisions.remove(offsets);

@@ -150,8 +150,9 @@ final class WorkerCalls {
                     call.token(),
                     deadline,
                     machine -> fits.test(machine) ? Optional.of(machine.acknowledge(call, cause)) : Optional.empty());
-            return step.result().map(count -> receipt(count, step, deadline)
-                    .withNotKept(notKept == null ? null : notKept.reason()));
+            return step.result()
+                    .map(count ->
+                            receipt(count, step, deadline).withNotKept(notKept == null ? null : notKept.reason()));
         });
     }
 

@@ -17,8 +17,7 @@ import picocli.CommandLine.Parameters;
         })
 final class CompletionCommand implements Callable<Integer> {
     enum Shell {
-        bash(
-                """
+        bash("""
                 _keptlog() {
                     local quote line word last found words=()
                     COMPREPLY=()
@@ -43,8 +42,7 @@ final class CompletionCommand implements Callable<Integer> {
                 }
                 complete -o default -F _keptlog keptlog
                 """),
-        zsh(
-                """
+        zsh("""
                 #compdef keptlog
                 _keptlog() {
                     local -a found
@@ -54,8 +52,7 @@ final class CompletionCommand implements Callable<Integer> {
                 (( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }
                 if [[ "$funcstack[1]" = _keptlog ]]; then _keptlog; else compdef _keptlog keptlog; fi
                 """),
-        fish(
-                """
+        fish("""
                 function __keptlog
                     set -l begun (commandline -ct | string replace -r '^["\\']' '' | string replace -ra '\\\\\\\\(.)' '$1')
                     keptlog complete -- (commandline -opc)[2..] "$begun" 2> /dev/null

@@ -404,10 +404,10 @@ public final class BookKeeperStore implements AutoCloseable {
             return;
         }
         if (ClusterCatalog.concerns(path)) {
-            var unused = catalogLease.refreshSoon().thenRun(balancer::catalogChanged);
+            var _ = catalogLease.refreshSoon().thenRun(balancer::catalogChanged);
         }
         if (Brokers.concerns(path)) {
-            var unused = catalogLease.refreshSoon();
+            var _ = catalogLease.refreshSoon();
             balancer.wake();
             upgrade.wake();
         }

@@ -79,7 +79,8 @@ public final class ClusterView {
      *
      * @param broker the name of the broker; null while no live broker owns the partition
      */
-    public record PartitionOwner(PartitionRef partition, @Nullable String broker) {}
+    public record PartitionOwner(
+            PartitionRef partition, @Nullable String broker) {}
 
     /**
      * The broker that answers, for its gauges.
@@ -278,5 +279,6 @@ public final class ClusterView {
     }
 
     /** @param age how old the list is, or null if it is current */
-    public record KnownBookies(List<BookieView> bookies, @Nullable Duration age) {}
+    public record KnownBookies(
+            List<BookieView> bookies, @Nullable Duration age) {}
 }

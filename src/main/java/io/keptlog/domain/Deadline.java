@@ -86,7 +86,7 @@ public record Deadline(long atNanos) {
         return uninterrupted(() -> {
             T result = attempt.get();
             while (result == null && !passed()) {
-                long unused = changed.awaitNanos(remainingNanos());
+                long _ = changed.awaitNanos(remainingNanos());
                 result = attempt.get();
             }
             return result;
@@ -116,7 +116,7 @@ public record Deadline(long atNanos) {
     public void parkUntilDone(CompletableFuture<?> future) {
         if (!future.isDone()) {
             Thread waiter = Thread.currentThread();
-            var unused = future.whenComplete((result, failure) -> LockSupport.unpark(waiter));
+            var _ = future.whenComplete((result, failure) -> LockSupport.unpark(waiter));
             parkUntil(future::isDone);
         }
     }

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param ranges oldest first
  * @param next where to continue; null when all entries that are old enough were checked
  */
-public record DepthReport(long entries, List<DepthRange> ranges, @Nullable EntryPlace next) {
+public record DepthReport(
+        long entries, List<DepthRange> ranges, @Nullable EntryPlace next) {
     /** Ranges with missing copies that are remembered for each partition; further ones are only counted. */
     public static final int DEPTH_KEPT_RANGES_MAX = 100;
 

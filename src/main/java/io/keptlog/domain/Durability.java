@@ -36,7 +36,11 @@ public enum Durability {
      * @param entryId only in a cluster
      */
     public record Evidence(
-            Durability durability, StoredIn storedIn, int copies, @Nullable Long ledgerId, @Nullable Long entryId) {
+            Durability durability,
+            StoredIn storedIn,
+            int copies,
+            @Nullable Long ledgerId,
+            @Nullable Long entryId) {
         public enum StoredIn {
             PAGE_CACHE,
             STABLE_STORAGE,

@@ -78,7 +78,11 @@ public record Finding(
     }
 
     /** The kind of thing that a finding is about, and the IDs of the stream, the topic or the user that has it. */
-    public record Subject(Kind kind, @Nullable Integer streamId, @Nullable Integer topicId, @Nullable Integer userId) {
+    public record Subject(
+            Kind kind,
+            @Nullable Integer streamId,
+            @Nullable Integer topicId,
+            @Nullable Integer userId) {
         /** Replies have these names in lower case, so they must not change. */
         public enum Kind {
             INBOX,

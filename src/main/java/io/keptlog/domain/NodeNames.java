@@ -58,7 +58,7 @@ public final class NodeNames implements InetAddressResolver {
     public static @Nullable NodeNames ofProcess() {
         try {
             // The first lookup installs the resolver, and tells it the JVM's policy.
-            InetAddress unused = InetAddress.getByName("localhost");
+            InetAddress _ = InetAddress.getByName("localhost");
         } catch (UnknownHostException e) {
             LoggerFactory.getLogger(NodeNames.class).debug("this machine does not know localhost", e);
         }
@@ -84,7 +84,7 @@ public final class NodeNames implements InetAddressResolver {
         if (name == null) {
             return system.lookupByName(host, asked);
         }
-        boolean unused = name.firstAnswerDue.await(name.answered);
+        boolean _ = name.firstAnswerDue.await(name.answered);
         List<InetAddress> known = name.usable();
         if (known.isEmpty()) {
             throw new UnknownHostException(host);

@@ -77,6 +77,6 @@ public final class PeriodicTask implements AutoCloseable {
     /** As {@link #end}, with up to two seconds. */
     @Override
     public void close() {
-        boolean unused = end(CLOSE_WAIT);
+        boolean _ = end(CLOSE_WAIT);
     }
 }

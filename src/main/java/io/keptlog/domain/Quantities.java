@@ -136,8 +136,10 @@ public final class Quantities {
 
     /** An unsigned size in the largest unit that leaves no fraction. */
     public static String writtenBytes(long bytes) {
-        return written(bytes, List.of("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB", "B"), unit -> bytes("1" + unit)
-                .orElseThrow());
+        return written(
+                bytes,
+                List.of("TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB", "B"),
+                unit -> bytes("1" + unit).orElseThrow());
     }
 
     private static String written(long amount, List<String> units, ToLongFunction<String> size) {

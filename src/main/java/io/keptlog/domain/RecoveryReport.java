@@ -135,7 +135,8 @@ public record RecoveryReport(
      * @param id unique in the data directory; later reports have higher ids
      * @param resolved when somebody marked the report as resolved, or null
      */
-    public record KeptReport(long id, RecoveryReport report, @Nullable Instant resolved) {
+    public record KeptReport(
+            long id, RecoveryReport report, @Nullable Instant resolved) {
         public boolean isOpen() {
             return resolved == null && report.needsAttention();
         }

@@ -108,7 +108,7 @@ public final class ReplyMemory implements AutoCloseable {
         long more = missingFor(bytes);
         if (more != 0) {
             share().changeAnyway(more);
-            boolean unused = pool.lender.lend(more, false);
+            boolean _ = pool.lender.lend(more, false);
             takenBytes += more;
         }
     }

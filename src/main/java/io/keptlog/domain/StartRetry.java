@@ -39,7 +39,7 @@ public final class StartRetry {
 
     /** As {@link #get}. */
     public static void run(Runnable step, ErrorCode... alsoAfter) {
-        boolean unused = get(
+        boolean _ = get(
                 () -> {
                     step.run();
                     return true;

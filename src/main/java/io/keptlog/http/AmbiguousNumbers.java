@@ -37,7 +37,7 @@ final class AmbiguousNumbers {
         StreamEntry stream = find("stream", path, state::findStream, StreamEntry::id);
         TopicEntry topic = stream == null ? null : find("topic", path, stream::findTopic, TopicEntry::id);
         if (topic != null) {
-            var unused = find("group", path, group -> CatalogLookup.findGroup(topic, group), GroupEntry::id);
+            var _ = find("group", path, group -> CatalogLookup.findGroup(topic, group), GroupEntry::id);
         }
     }
 

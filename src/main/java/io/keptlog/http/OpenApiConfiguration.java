@@ -196,12 +196,15 @@ class OpenApiConfiguration {
                 .setAdditionalProperties(new Schema<>().$ref("EventValue"));
         api.getComponents().setSchemas(schemas);
         completeSecretUrls(api);
-        api.getPaths().forEach((path, item) -> item.readOperationsMap().forEach((method, operation) -> {
-            completeParameters(path, operation);
-            for (int status : errors(method, path, operation)) {
-                operation.getResponses().putIfAbsent(String.valueOf(status), new ApiResponse().$ref(REFUSED + status));
-            }
-        }));
+        api.getPaths()
+                .forEach((path, item) -> item.readOperationsMap().forEach((method, operation) -> {
+                    completeParameters(path, operation);
+                    for (int status : errors(method, path, operation)) {
+                        operation
+                                .getResponses()
+                                .putIfAbsent(String.valueOf(status), new ApiResponse().$ref(REFUSED + status));
+                    }
+                }));
         OpenApiHeaders.addTo(api);
     }
 

@@ -22,7 +22,8 @@ import tools.jackson.databind.json.JsonMapper;
  * @param ifMatch null if the request lacks the header
  * @param ifNoneMatch null if the request lacks the header
  */
-public record Preconditions(@Nullable String ifMatch, @Nullable String ifNoneMatch) {
+public record Preconditions(
+        @Nullable String ifMatch, @Nullable String ifNoneMatch) {
     /** Describes {@code If-Match} in openapi.yaml. */
     public static final String IF_MATCH = "The ETag that you have read. If it is out of date, the request gets 412.";
 

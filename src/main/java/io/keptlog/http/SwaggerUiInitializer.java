@@ -31,8 +31,7 @@ import org.springframework.web.servlet.resource.TransformedResource;
         matchIfMissing = true)
 class SwaggerUiInitializer extends SwaggerIndexPageTransformer {
     private static final String LAST_PLUGIN = "SwaggerUIBundle.plugins.DownloadUrl";
-    private static final String PLUGINS =
-            """
+    private static final String PLUGINS = """
             () => ({afterLoad() {
               const sample = this.fn.getSampleSchema;
               this.fn.getSampleSchema = (schema, type, config, example) =>

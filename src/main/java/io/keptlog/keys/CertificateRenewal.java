@@ -114,7 +114,7 @@ public final class CertificateRenewal
             pem.getKeystore().setCertificate(ssl.getCertificate());
             pem.getKeystore().setPrivateKey(ssl.getCertificatePrivateKey());
             pem.getKeystore().setVerifyKeys(true);
-            var unused = PropertiesSslBundle.get(pem);
+            var _ = PropertiesSslBundle.get(pem);
         }
     }
 

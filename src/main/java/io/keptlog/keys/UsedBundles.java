@@ -67,7 +67,7 @@ public final class UsedBundles {
         try {
             SslBundle bundle = source.get();
             // If the keys cannot be used, the previous ones stay in use.
-            var unused = bundle.getManagers().getKeyManagers();
+            var _ = bundle.getManagers().getKeyManagers();
             certificates.loaded(
                     setting, chains(bundle), trusted(bundle.getStores().getTrustStore()), setting.equals(OF_NODES));
         } catch (KeyStoreException | RuntimeException e) {

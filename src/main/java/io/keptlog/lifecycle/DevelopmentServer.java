@@ -25,7 +25,12 @@ import org.springframework.core.env.AbstractEnvironment;
 import org.springframework.core.env.MapPropertySource;
 
 /** The server of {@code keptlog dev}. It reads no variables, system properties or files of settings, so it never finds an archive or a cluster. */
-public record DevelopmentServer(DevelopmentMode mode, String address, int port, Path data, @Nullable Path definitions) {
+public record DevelopmentServer(
+        DevelopmentMode mode,
+        String address,
+        int port,
+        Path data,
+        @Nullable Path definitions) {
     public void configure(SpringApplication server) {
         // Unlike Spring's standard environment, this one begins without any source.
         var environment = new AbstractEnvironment() {};

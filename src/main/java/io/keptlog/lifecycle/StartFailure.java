@@ -105,15 +105,13 @@ public final class StartFailure {
     }
 
     private static String file(FileSystemException e) {
-        String why =
-                switch (e) {
-                    case AccessDeniedException ignored -> "permission denied";
-                    case NoSuchFileException ignored -> "it does not exist";
-                    case NotDirectoryException ignored -> "it is not a directory";
-                    case FileAlreadyExistsException ignored ->
-                        "a file with this name exists, but a directory is needed";
-                    default -> e.getReason() == null ? e.getClass().getSimpleName() : e.getReason();
-                };
+        String why = switch (e) {
+            case AccessDeniedException ignored -> "permission denied";
+            case NoSuchFileException ignored -> "it does not exist";
+            case NotDirectoryException ignored -> "it is not a directory";
+            case FileAlreadyExistsException ignored -> "a file with this name exists, but a directory is needed";
+            default -> e.getReason() == null ? e.getClass().getSimpleName() : e.getReason();
+        };
         return "Cannot use " + e.getFile() + ": " + why + ".";
     }
 

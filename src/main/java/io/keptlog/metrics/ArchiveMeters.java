@@ -18,10 +18,16 @@ public final class ArchiveMeters {
     /** @param status must return at once; null after a cluster has given its archive up */
     public static void watch(MeterRegistry registry, Supplier<@Nullable ArchiveStatus> status) {
         var gauges = new Gauges(registry, status);
-        gauges.add("behind.messages", null, "Messages that are not in the archive", now -> now.behind()
-                .messages());
-        gauges.add("behind", "bytes", "Bytes that are not in the archive", now -> now.behind()
-                .bytes());
+        gauges.add(
+                "behind.messages",
+                null,
+                "Messages that are not in the archive",
+                now -> now.behind().messages());
+        gauges.add(
+                "behind",
+                "bytes",
+                "Bytes that are not in the archive",
+                now -> now.behind().bytes());
         gauges.add(
                 "behind",
                 "seconds",

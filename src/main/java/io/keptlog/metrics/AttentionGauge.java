@@ -27,9 +27,10 @@ public final class AttentionGauge {
 
     public synchronized void show(List<Finding> ofServer, Usage usage) {
         Stream<Tags> ofConsumers = usage.consumers().stream()
-                .flatMap(one -> one.findings().stream().map(finding -> tags(finding)
-                        .and("stream", one.stream(), "topic", one.topic())
-                        .and(one.group() ? "group" : "consumer", one.name())));
+                .flatMap(one -> one.findings().stream()
+                        .map(finding -> tags(finding)
+                                .and("stream", one.stream(), "topic", one.topic())
+                                .and(one.group() ? "group" : "consumer", one.name())));
         surveyed = Stream.concat(ofServer.stream().map(AttentionGauge::tags), ofConsumers)
                 .toList();
         register();

@@ -69,10 +69,12 @@ public final class ClusterMeters {
     }
 
     private void show(String name, @Nullable String unit, String description, Stream<Row<?>> rows) {
-        gauges.computeIfAbsent(name, n -> MultiGauge.builder(n)
-                        .baseUnit(unit)
-                        .description(description)
-                        .register(registry))
+        gauges.computeIfAbsent(
+                        name,
+                        n -> MultiGauge.builder(n)
+                                .baseUnit(unit)
+                                .description(description)
+                                .register(registry))
                 .register(rows.toList(), true);
     }
 
@@ -232,8 +234,9 @@ public final class ClusterMeters {
     }
 
     private static Stream<Row<?>> syncs(List<BookieView> bookies, Tags more, double divisor) {
-        return bookies.stream().flatMap(b -> b.signals().journalSyncMillis().entrySet().stream()
-                .map(one -> Row.of(tag(b).and(more).and("quantile", one.getKey()), one.getValue() / divisor)));
+        return bookies.stream()
+                .flatMap(b -> b.signals().journalSyncMillis().entrySet().stream()
+                        .map(one -> Row.of(tag(b).and(more).and("quantile", one.getKey()), one.getValue() / divisor)));
     }
 
     private static double status(BookieView bookie) {

@@ -30,10 +30,12 @@ public final class IdempotencyMeters {
                 .baseUnit("bytes")
                 .description("Memory that idempotency keys take; at most their share of the heap")
                 .register(registry);
-        Gauge.builder("keptlog.idempotency.reach", () -> shortestReachMillis.get().stream()
-                        .mapToDouble(millis -> millis / MILLIS_PER_SECOND)
-                        .findAny()
-                        .orElse(Double.NaN))
+        Gauge.builder(
+                        "keptlog.idempotency.reach",
+                        () -> shortestReachMillis.get().stream()
+                                .mapToDouble(millis -> millis / MILLIS_PER_SECOND)
+                                .findAny()
+                                .orElse(Double.NaN))
                 .baseUnit("seconds")
                 .description("The shortest time for which a partition with keys recognises retries; NaN without keys")
                 .register(registry);

@@ -10,9 +10,11 @@ import java.util.Locale;
 public final class StallMeters {
     public StallMeters(MeterRegistry registry, Stall.Source watchdog) {
         for (Stall.Cause cause : Stall.Cause.values()) {
-            Gauge.builder("keptlog.stalled.threads", () -> watchdog.stalls().stream()
-                            .filter(stall -> stall.cause() == cause)
-                            .count())
+            Gauge.builder(
+                            "keptlog.stalled.threads",
+                            () -> watchdog.stalls().stream()
+                                    .filter(stall -> stall.cause() == cause)
+                                    .count())
                     .tag("cause", cause.name().toLowerCase(Locale.ROOT))
                     .description(
                             "Threads that stand still; the cause is disk, log, blocked, or busy if their wait may still end")

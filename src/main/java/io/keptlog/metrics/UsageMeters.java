@@ -214,8 +214,13 @@ public final class UsageMeters {
                         tags,
                         value,
                         one -> one.paused() ? 1 : 0),
-                gauge("keptlog.group.open.claims", null, "Claims whose lease runs", tags, value, one -> one.lag()
-                        .openClaims()),
+                gauge(
+                        "keptlog.group.open.claims",
+                        null,
+                        "Claims whose lease runs",
+                        tags,
+                        value,
+                        one -> one.lag().openClaims()),
                 gauge(
                         "keptlog.group.blocked.messages",
                         null,

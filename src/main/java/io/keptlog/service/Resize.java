@@ -145,7 +145,7 @@ public final class Resize implements AutoCloseable {
             return;
         }
         try {
-            boolean unused = gate.reopen(held, own);
+            boolean _ = gate.reopen(held, own);
         } catch (KeptlogException e) {
             LOG.warn("Topics stay closed after a change of their partitions, until a send opens them: {}", e.reason());
         }

@@ -138,7 +138,7 @@ public final class ResizeGate {
     }
 
     private void leave(TopicId id) {
-        passes.computeIfPresent(id, (unused, count) -> count == 1 ? null : count - 1);
+        passes.computeIfPresent(id, (_, count) -> count == 1 ? null : count - 1);
     }
 
     /** While a pass is open, its topic keeps its number of partitions, or else {@link #confirm} fails. For one thread. */
@@ -212,7 +212,7 @@ public final class ResizeGate {
     boolean reopen(Collection<TopicEntry> topics, ResizeMark mark) {
         try {
             // This serves all senders of the topics, so it does not depend on the present caller.
-            CatalogChange unused = CallerCheck.without(() -> catalog.change(state -> {
+            CatalogChange _ = CallerCheck.without(() -> catalog.change(state -> {
                 List<CatalogChange.ResizeMarked.Topic> marked = topics.stream()
                         .filter(topic -> isSame(TopicId.of(topic).markIn(state), mark))
                         .map(CatalogChange.ResizeMarked.Topic::of)
@@ -239,9 +239,11 @@ public final class ResizeGate {
     /** Waits for this server's passes of all topics whose jobs are about to be counted. */
     public void awaitPassesOfClosedTopics(Deadline deadline) {
         // A pass that takes longer finds the counting mark when it confirms.
-        boolean unused = poll(deadline, () -> passes.keySet().stream()
-                .map(id -> id.markIn(catalog.state()))
-                .allMatch(mark -> mark == null || mark.counting()));
+        boolean _ = poll(
+                deadline,
+                () -> passes.keySet().stream()
+                        .map(id -> id.markIn(catalog.state()))
+                        .allMatch(mark -> mark == null || mark.counting()));
     }
 
     /** The catalog wakes nobody when it changes, and these waits are rare and short. */

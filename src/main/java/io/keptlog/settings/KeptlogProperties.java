@@ -86,8 +86,13 @@ public record KeptlogProperties(
         @DefaultValue("1024") int maxWritesInFlightPerUser,
         @Nullable Integer maxConnectionsPerAddress,
         @DefaultValue("1000") int maxGroupsPerTopic,
-        @DefaultValue("" + ConsumerLimit.DEFAULT_PER_PARTITION) int maxConsumersPerPartition,
-        @DefaultValue("" + UserService.PERMISSIONS_PER_LEVEL_DEFAULT) int maxPermissionsPerLevel,
+
+        @DefaultValue("" + ConsumerLimit.DEFAULT_PER_PARTITION)
+        int maxConsumersPerPartition,
+
+        @DefaultValue("" + UserService.PERMISSIONS_PER_LEVEL_DEFAULT)
+        int maxPermissionsPerLevel,
+
         @Nullable String accessLog,
         @DefaultValue List<String> allowedOrigins,
         @DefaultValue List<String> trustedProxies,
@@ -171,7 +176,9 @@ public record KeptlogProperties(
      * @param rate The bytes per second at which sealed segments are checked for damage; 0 turns the check off. A cluster reads its copies at {@code keptlog.cluster.audit-rate} instead, unless this is 0.
      * @param every The shortest time between the starts of two passes over all segments, or over all copies in a cluster.
      */
-    public record Scrubbing(@DefaultValue("4MB") DataSize rate, @DefaultValue("7d") Duration every) {
+    public record Scrubbing(
+            @DefaultValue("4MB") DataSize rate,
+            @DefaultValue("7d") Duration every) {
         public Scrubbing {
             if (rate.isNegative()) {
                 throw refused("scrub.rate", "must not be negative; 0 turns scrubbing off");
@@ -216,7 +223,7 @@ public record KeptlogProperties(
 
         public Archiving {
             try {
-                var unused = url == null ? null : ArchiveUrl.parse(url);
+                var _ = url == null ? null : ArchiveUrl.parse(url);
             } catch (IllegalArgumentException e) {
                 throw refused("archive.url", String.valueOf(e.getMessage()));
             }
@@ -341,7 +348,9 @@ public record KeptlogProperties(
      * @param acceptUnenforcedAttributes Lets queues store and report {@code Policy} and the attributes for encryption, as Terraform modules
      *     expect. They have no effect: nothing is encrypted, and no policy is checked.
      */
-    public record Sqs(@Nullable String masterSecret, @DefaultValue("false") boolean acceptUnenforcedAttributes) {
+    public record Sqs(
+            @Nullable String masterSecret,
+            @DefaultValue("false") boolean acceptUnenforcedAttributes) {
         private static final int MASTER_SECRET_MIN_CHARS = 32;
 
         public Sqs {
@@ -504,7 +513,7 @@ public record KeptlogProperties(
 
     private static void requireAddresses(List<String> proxies) {
         try {
-            var unused = new TrustedProxies(proxies);
+            var _ = new TrustedProxies(proxies);
         } catch (IllegalArgumentException e) {
             throw refused(
                     "trusted-proxies",

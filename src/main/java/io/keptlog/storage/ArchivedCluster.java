@@ -103,7 +103,10 @@ public interface ArchivedCluster {
             PartitionRef ref, long mark, boolean fromStart, boolean complete, List<OffsetChange> changes) {}
 
     /** Stores an offset, adds a record of claims, or, with neither, deletes both. */
-    record OffsetChange(ConsumerKey consumer, @Nullable Long offset, @Nullable ClaimRecord claims) {}
+    record OffsetChange(
+            ConsumerKey consumer,
+            @Nullable Long offset,
+            @Nullable ClaimRecord claims) {}
 
     /**
      * @param chosen null if the cluster has no archive

@@ -81,7 +81,7 @@ final class OptionalMembers {
     private OptionalMembers() {}
 
     private static void add(Class<?> type, String member, @Nullable Object byDefault) {
-        DEFAULTS.computeIfAbsent(type, unused -> new HashMap<>()).put(member, byDefault);
+        DEFAULTS.computeIfAbsent(type, _ -> new HashMap<>()).put(member, byDefault);
     }
 
     static JacksonModule module() {

@@ -19,7 +19,8 @@ import tools.jackson.databind.util.StdConverter;
  *
  * @param beforeUpgrade the permissions as they were stored if decoding has added to them, and otherwise null
  */
-record StoredPermissions(@Nullable Permissions permissions, @Nullable Permissions beforeUpgrade) {
+record StoredPermissions(
+        @Nullable Permissions permissions, @Nullable Permissions beforeUpgrade) {
     private static final String MANAGE_JOBS = "manageJobs";
 
     static StoredPermissions decode(@Nullable JsonNode json) {

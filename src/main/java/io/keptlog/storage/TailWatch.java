@@ -61,7 +61,7 @@ public final class TailWatch {
     /** Call after the visible end has moved, and after the log was closed. */
     public void tell() {
         if (armed.get() && armed.compareAndSet(true, false)) {
-            var unused = Thread.ofVirtual().name("tail-watch").start(this::wakeAll);
+            var _ = Thread.ofVirtual().name("tail-watch").start(this::wakeAll);
         }
     }
 

@@ -34,7 +34,7 @@ final class AwsTraining {
     static void run(List<String> urls, String login, Duration length)
             throws IOException, InterruptedException, ExecutionException {
         String first = urls.getFirst();
-        var unused = TrainingClient.post(first + "/streams", login, Map.of("name", NAME));
+        var _ = TrainingClient.post(first + "/streams", login, Map.of("name", NAME));
         var client = new AwsTraining(
                 TrainingClient.post(first + "/access-keys", login, Map.of("stream", NAME, "name", NAME)));
         String queue = client.sqs(first, "CreateQueue", Map.of("QueueName", NAME))
@@ -83,12 +83,12 @@ final class AwsTraining {
     private void forEach(String url, String queue, String action, String member, List<String> values)
             throws IOException, InterruptedException {
         if (values.size() == 1) {
-            var unused = sqs(url, action, Map.of("QueueUrl", queue, member, values.getFirst()));
+            var _ = sqs(url, action, Map.of("QueueUrl", queue, member, values.getFirst()));
         } else if (!values.isEmpty()) {
             var entries = IntStream.range(0, values.size())
                     .mapToObj(i -> Map.of("Id", "m" + i, member, values.get(i)))
                     .toList();
-            var unused = sqs(url, action + "Batch", Map.of("QueueUrl", queue, "Entries", entries));
+            var _ = sqs(url, action + "Batch", Map.of("QueueUrl", queue, "Entries", entries));
         }
     }
 
@@ -101,8 +101,7 @@ final class AwsTraining {
     }
 
     private void sns(String url, String form) throws IOException, InterruptedException {
-        String unused =
-                signAndSend(url, Service.SNS, Map.of("content-type", "application/x-www-form-urlencoded"), form);
+        String _ = signAndSend(url, Service.SNS, Map.of("content-type", "application/x-www-form-urlencoded"), form);
     }
 
     private String signAndSend(String url, Service service, Map<String, String> ofService, String body)

@@ -32,14 +32,12 @@ final class CommandTraining {
             "tail s t --no-follow",
             "consume s t --consumer c --count 1",
             "produce s t");
-    private static final byte[] REPLY =
-            """
+    private static final byte[] REPLY = """
             {"name":"t","id":0,"partitions_count":1,"partition_id":0,"durability":"replicated","stored_offset":0,
              "messages":[{"header":{"offset":0,"timestamp":0},"payload":"YQ=="}],
              "failures":[{"failure":"power_loss","verdict":"kept","at_risk":{"messages":0,"bytes":0,"age_millis":0}}],
              "partitions":[{"partition_id":0,"state":"open","end_offset":1,"at_risk":{"messages":0}}]}
-            """
-                    .getBytes(StandardCharsets.UTF_8);
+            """.getBytes(StandardCharsets.UTF_8);
     private static final byte[] LIST = "[{\"id\":0,\"name\":\"t\"}]".getBytes(StandardCharsets.UTF_8);
 
     private CommandTraining() {}

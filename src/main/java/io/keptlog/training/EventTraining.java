@@ -75,8 +75,7 @@ final class EventTraining {
                             "queue-" + i,
                             1,
                             Map.of("durability", "persisted", "consumer_offset_durability", "persisted"));
-            var unused =
-                    client.newWorker(NAME, "queue-" + i, NAME).concurrency(2).start(event -> handled.release());
+            var _ = client.newWorker(NAME, "queue-" + i, NAME).concurrency(2).start(event -> handled.release());
         }
         try (Producer producer = client.newProducer().build()) {
             long end = System.nanoTime() + length.toNanos();
@@ -84,7 +83,7 @@ final class EventTraining {
                 // A job that comes alone has its requests to itself.
                 int jobs = round % ROUNDS_PER_SHARED == 0 ? 2 * FEW_EVENTS : 1 + round % 2;
                 for (int i = 0; i < jobs; i++) {
-                    var unused = producer.send(NAME, "queue-" + (round + i) % QUEUES, Message.of(new byte[1_000]));
+                    var _ = producer.send(NAME, "queue-" + (round + i) % QUEUES, Message.of(new byte[1_000]));
                 }
                 await(handled, jobs);
             }
@@ -101,7 +100,7 @@ final class EventTraining {
         Message message = Message.of(new byte[200]);
         for (int i = 1; i < events; i++) {
             Message one = withKeys ? message.withKey("key-" + i % KEYS) : message;
-            var unused = producer.send(
+            var _ = producer.send(
                     NAME,
                     topic,
                     i <= ONCE_EVENTS ? one.withIdempotencyKey(UUID.randomUUID().toString()) : one);

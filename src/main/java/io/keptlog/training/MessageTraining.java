@@ -25,9 +25,9 @@ final class MessageTraining {
         this.urls = urls;
         this.logins = logins;
         String streams = urls.getFirst() + "/streams";
-        var unused = TrainingClient.post(streams, logins.getFirst(), Map.of("name", "training"));
+        var _ = TrainingClient.post(streams, logins.getFirst(), Map.of("name", "training"));
         for (String durability : TOPICS) {
-            unused = TrainingClient.post(
+            var _ = TrainingClient.post(
                     streams + "/training/topics",
                     logins.getFirst(),
                     Map.of(
@@ -50,7 +50,7 @@ final class MessageTraining {
         int partition = ThreadLocalRandom.current().nextInt(PARTITIONS);
         byte[] number = {(byte) partition, 0, 0, 0};
         String messages = String.join(",", Collections.nCopies(round % 20 == 0 ? 100 : 1, MESSAGE));
-        String unused = TrainingClient.send(
+        String _ = TrainingClient.send(
                 "POST",
                 topic + "/messages",
                 login,
@@ -58,9 +58,9 @@ final class MessageTraining {
                         + Base64.getEncoder().encodeToString(number) + "\"},\"messages\":[" + messages + "]}");
         String from =
                 "/messages?consumer_id=1&kind=last&count=" + (round % 10 == 0 ? 100 : 1) + "&partition_id=" + partition;
-        unused = TrainingClient.send("GET", topic + from, login, "");
+        var _ = TrainingClient.send("GET", topic + from, login, "");
         if (round % 10 == 0) {
-            unused = TrainingClient.send(
+            var _ = TrainingClient.send(
                     "PUT",
                     topic + "/consumer-offsets",
                     login,

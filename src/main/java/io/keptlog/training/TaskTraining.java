@@ -34,8 +34,8 @@ final class TaskTraining {
     static void run(List<String> urls, String login, Duration length)
             throws IOException, InterruptedException, ExecutionException {
         String streams = urls.getFirst() + "/streams";
-        var unused = TrainingClient.post(streams, login, Map.of("name", "tasks"));
-        unused = TrainingClient.post(
+        var _ = TrainingClient.post(streams, login, Map.of("name", "tasks"));
+        var _ = TrainingClient.post(
                 streams + "/tasks/queues",
                 login,
                 Map.of("name", "jobs", "tags", Map.of("keptlog-task-payload", "json-object")));

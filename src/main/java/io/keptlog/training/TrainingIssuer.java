@@ -39,7 +39,7 @@ final class TrainingIssuer {
 
     /** Returns a token of the new user, who may produce and poll. */
     String createUser(String url, String rootLogin) throws IOException, InterruptedException, JOSEException {
-        var unused = TrainingClient.post(
+        var _ = TrainingClient.post(
                 url + "/users",
                 rootLogin,
                 Map.of(

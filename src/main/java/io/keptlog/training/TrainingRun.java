@@ -63,7 +63,7 @@ final class TrainingRun {
         try {
             var run = new TrainingRun(
                     directory, Duration.ofSeconds(arguments.length > 0 ? Long.parseLong(arguments[0]) : 10));
-            var unused = Commands.run("--version");
+            var _ = Commands.run("--version");
             run.singleServer();
             if (!List.of(arguments).contains("single")) {
                 run.cluster();
@@ -109,8 +109,8 @@ final class TrainingRun {
         // Under load, as in a real stop.
         var moved = CompletableFuture.runAsync(nodes.getLast().getBean(BookKeeperStore.class)::handOver, OWN_THREAD);
         messages.run(length.dividedBy(5));
-        var unused = await(List.of(moved));
-        unused = await(nodes.stream()
+        var _ = await(List.of(moved));
+        var _ = await(nodes.stream()
                 .map(node -> CompletableFuture.runAsync(node::close, OWN_THREAD))
                 .toList());
     }
@@ -119,7 +119,7 @@ final class TrainingRun {
     private static <T> List<T> await(List<CompletableFuture<T>> tasks) {
         var all = CompletableFuture.allOf(tasks.toArray(CompletableFuture[]::new));
         for (CompletableFuture<T> task : tasks) {
-            var unused = task.handle((result, failure) -> failure != null && all.completeExceptionally(failure));
+            var _ = task.handle((result, failure) -> failure != null && all.completeExceptionally(failure));
         }
         all.orTimeout(WAIT_MAX_MINUTES, TimeUnit.MINUTES).join();
         return tasks.stream().map(CompletableFuture::join).toList();
@@ -141,7 +141,7 @@ final class TrainingRun {
                 // All nodes and clients share one slow JVM.
                 "--keptlog.cluster.session-timeout=30s");
         var started = CompletableFuture.supplyAsync(() -> node.run(arguments), OWN_THREAD);
-        var unused = await(List.of(CompletableFuture.anyOf(hasLogging, started)));
+        var _ = await(List.of(CompletableFuture.anyOf(hasLogging, started)));
         return started;
     }
 
@@ -170,7 +170,7 @@ final class TrainingRun {
                 .toList();
         String url = urls.getFirst();
         for (String path : List.of("/actuator/health/readiness", "/actuator/prometheus")) {
-            String unused = TrainingClient.send("GET", url + path, BASIC, "");
+            String _ = TrainingClient.send("GET", url + path, BASIC, "");
         }
         String token = TrainingClient.post(
                         url + "/users/login", BASIC, Map.of("username", "root", "password", PASSWORD))

@@ -184,8 +184,10 @@ class ArchiveElectionTest {
                         && early.status().isStuck());
         String before = archivingBroker(cluster);
         skippedSeconds.set(61);
-        Await.until("another broker archives", PATIENCE, () -> !archivingBroker(cluster)
-                .equals(before));
+        Await.until(
+                "another broker archives",
+                PATIENCE,
+                () -> !archivingBroker(cluster).equals(before));
     }
 
     @Tag("release")
@@ -203,8 +205,10 @@ class ArchiveElectionTest {
         String before = archivingBroker(cluster);
 
         answers.put("callLeader", KeptlogException.retryable(ErrorCode.NOT_PRIMARY, "The clocks differ.", 1));
-        Await.until("another broker archives", PATIENCE, () -> !archivingBroker(cluster)
-                .equals(before));
+        Await.until(
+                "another broker archives",
+                PATIENCE,
+                () -> !archivingBroker(cluster).equals(before));
 
         answers.clear();
         assertThat(sendArchived(two, log, PATIENCE)).isTrue();

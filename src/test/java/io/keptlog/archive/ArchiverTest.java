@@ -163,8 +163,11 @@ class ArchiverTest {
                     url, Duration.ofHours(1), Machine.KEEP, 0, 0, Machine.KEEP, false, Duration.ofSeconds(30));
             try (var archiver = new Archiver(settings, machine.source(), machine.node.store, 1 << 30, machine.clock)) {
                 archiver.start();
-                Await.until("the jump is shown", PATIENCE, () -> archiver.status().problems().stream()
-                        .anyMatch(problem -> problem.contains("clock has jumped")));
+                Await.until(
+                        "the jump is shown",
+                        PATIENCE,
+                        () -> archiver.status().problems().stream()
+                                .anyMatch(problem -> problem.contains("clock has jumped")));
                 assertThat(new Commits(store).span().oldest()).isOne();
             }
         }

@@ -454,8 +454,8 @@ class ClusterRestoreTest {
 
     /** As a process that is killed: from one call on, nothing reaches the cluster. */
     private static <T> T dying(Class<T> type, T real, AtomicInteger callsLeft) {
-        return type.cast(
-                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (self, method, arguments) -> {
+        return type.cast(Proxy.newProxyInstance(
+                type.getClassLoader(), new Class<?>[] {type}, (self, method, arguments) -> {
                     if (callsLeft.getAndDecrement() <= 0) {
                         throw new Killed();
                     }

@@ -420,9 +420,12 @@ class CommitTest {
     private long deleteOldSegments(Gap.Reason reason) {
         StoreNode.persist(machine.log(0));
         // A segment stays until the state of its producers is saved, which happens after the sync.
-        Await.until("segments are deleted", Duration.ofMinutes(1), () -> !machine.log(0)
-                .deleteSegments(machine.log(0).status().endOffset() - 1, reason)
-                .isEmpty());
+        Await.until(
+                "segments are deleted",
+                Duration.ofMinutes(1),
+                () -> !machine.log(0)
+                        .deleteSegments(machine.log(0).status().endOffset() - 1, reason)
+                        .isEmpty());
         return machine.log(0).status().firstOffset();
     }
 
@@ -521,7 +524,7 @@ class CommitTest {
         List<byte[]> records = TestBatches.randomRecords(machine.random, 1, 10);
         machine.log(0).append(TestBatches.stamped(0, records), Deadline.inMillis(10_000));
         machine.append(0, 40);
-        long unused = deleteOldSegments(Gap.Reason.RETENTION);
+        long _ = deleteOldSegments(Gap.Reason.RETENTION);
         machine.commit();
         var files = new SimulatedFiles(2);
         Machine.restore(store, files, RestoreRequest.everything(Machine.DATA));

@@ -43,13 +43,11 @@ class LostDiskIT {
     private static final String ACCIDENT = "kill -9 $SERVER";
     private static final String STANDBY = "bin/keptlog restore --from \"$ARCHIVE\" --data-dir standby --follow";
 
-    private static final String PAUSE =
-            """
+    private static final String PAUSE = """
             set -eu -o pipefail
             pause() { touch paused; while [ -f paused ]; do [ ! -f abort ]; sleep 0.1; done; }
             """;
-    private static final String WORKERS =
-            """
+    private static final String WORKERS = """
             for worker in 1 2; do
               bin/keptlog work shop jobs --group workers -- sh -c 'echo "$(cat)" >> done' > worker-$worker.out 2>&1 &
             done

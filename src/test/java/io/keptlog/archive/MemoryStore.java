@@ -103,6 +103,6 @@ public final class MemoryStore implements ObjectStore {
 
     @Override
     public void list(String prefix, Predicate<String> visitor) throws IOException {
-        boolean unused = serve("LIST " + prefix, () -> keys(prefix)).stream().allMatch(visitor);
+        boolean _ = serve("LIST " + prefix, () -> keys(prefix)).stream().allMatch(visitor);
     }
 }

@@ -298,9 +298,9 @@ class MoveIT {
         try (Producer producer = with.newProducer().deliveryTimeout(PATIENCE).build()) {
             while (paying) {
                 String payment = "payment " + paid.size();
-                receipts.add(
-                        producer.send("shop", "payments", Message.text(payment).withKey("c" + paid.size() % 16))
-                                .thenRun(this::noteReceipt));
+                receipts.add(producer.send(
+                                "shop", "payments", Message.text(payment).withKey("c" + paid.size() % 16))
+                        .thenRun(this::noteReceipt));
                 paid.add(payment);
                 Await.pause(20);
             }

@@ -114,8 +114,7 @@ public final class S3Server implements AutoCloseable {
         int port = FreePorts.next();
         int rpc = FreePorts.next();
         String config = Files.writeString(
-                        directory.resolve("garage.toml"),
-                        """
+                        directory.resolve("garage.toml"), """
                 metadata_dir = "%s/meta"
                 data_dir = "%s/data"
                 db_engine = "sqlite"
@@ -126,8 +125,7 @@ public final class S3Server implements AutoCloseable {
                 [s3_api]
                 s3_region = "us-east-1"
                 api_bind_addr = "127.0.0.1:%d"
-                """
-                                .formatted(directory, directory, rpc, rpc, SECRET, port))
+                """.formatted(directory, directory, rpc, rpc, SECRET, port))
                 .toString();
         String garage = program("garage");
         Function<String, Shell.Outcome> run = words -> Shell.tryRun(

@@ -89,7 +89,7 @@ class ArchiveCostIT {
         Duration before = processorTime(server);
         long start = System.nanoTime();
         var next = new AtomicInteger();
-        Parallel.forEach(IntStream.range(0, CONNECTIONS).boxed().toList(), CONNECTIONS, unused -> {
+        Parallel.forEach(IntStream.range(0, CONNECTIONS).boxed().toList(), CONNECTIONS, _ -> {
             try (var socket = new Socket(InetAddress.getLoopbackAddress(), server.port())) {
                 socket.setTcpNoDelay(true);
                 var in = new BufferedInputStream(socket.getInputStream());
@@ -131,8 +131,10 @@ class ArchiveCostIT {
     private static void awaitArchived(Client client, String topic) {
         Await.until("the archive has caught up", PATIENCE, () -> {
             Reply explained = client.get(topic + "/durability");
-            return explained.at("/partitions").valueStream().allMatch(one -> one.path("archived_end_offset")
-                    .equals(one.path("end_offset")));
+            return explained
+                    .at("/partitions")
+                    .valueStream()
+                    .allMatch(one -> one.path("archived_end_offset").equals(one.path("end_offset")));
         });
     }
 

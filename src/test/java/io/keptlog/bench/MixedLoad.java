@@ -111,15 +111,19 @@ final class MixedLoad implements AutoCloseable {
     /** Claims of one job and of a hundred, which is the load that crashed a compiler, and those of the default settings. */
     private void jobs() {
         topic("jobs", 4, "persisted", "none");
-        repeat("send", 200, round -> CompletableFuture.allOf(LongStream.range(0, 50)
-                        .mapToObj(i -> producer.send(
-                                STREAM, "jobs", Message.text(PAYLOAD).withKey("k" + (round * 50 + i) % 1_000)))
-                        .toArray(CompletableFuture<?>[]::new))
-                .join());
+        repeat(
+                "send",
+                200,
+                round -> CompletableFuture.allOf(LongStream.range(0, 50)
+                                .mapToObj(i -> producer.send(
+                                        STREAM, "jobs", Message.text(PAYLOAD).withKey("k" + (round * 50 + i) % 1_000)))
+                                .toArray(CompletableFuture<?>[]::new))
+                        .join());
         Reader reader = java.newReader(STREAM, "jobs").build();
-        repeat("read", 10, round -> assertThat(
-                        reader.poll(Duration.ofSeconds(5)).gaps())
-                .isEmpty());
+        repeat(
+                "read",
+                10,
+                round -> assertThat(reader.poll(Duration.ofSeconds(5)).gaps()).isEmpty());
         AtomicLong singles = count("single jobs");
         watch(java.newWorker(STREAM, "jobs", "singles")
                 .concurrency(16)
@@ -138,12 +142,15 @@ final class MixedLoad implements AutoCloseable {
 
     private void scheduledJobsAndDeadLetters(Path directory) {
         topic("later", 2, "persisted", "none");
-        repeat("schedule", 100, round -> producer.send(
-                        STREAM,
-                        "later",
-                        Message.text(Long.toString(round))
-                                .withDeliverAt(Instant.now().plusSeconds(round % 20)))
-                .join());
+        repeat(
+                "schedule",
+                100,
+                round -> producer.send(
+                                STREAM,
+                                "later",
+                                Message.text(Long.toString(round))
+                                        .withDeliverAt(Instant.now().plusSeconds(round % 20)))
+                        .join());
         AtomicLong due = count("scheduled jobs");
         var rejected = ConcurrentHashMap.<String>newKeySet();
         AtomicLong retried = count("retried dead letters");
@@ -197,9 +204,11 @@ final class MixedLoad implements AutoCloseable {
         String inbox = path(http.post(topic + "/inboxes", "{\"name\": \"shop\", \"id_from\": \"/id\"}")
                 .text("/url"));
         // Each event comes twice.
-        repeat("inbox", 50, round -> stranger.send(
-                        "POST", inbox, "{\"id\": \"e" + round / 2 + "\"}", "Content-Type", Client.JSON)
-                .expect(200, 201));
+        repeat(
+                "inbox",
+                50,
+                round -> stranger.send("POST", inbox, "{\"id\": \"e" + round / 2 + "\"}", "Content-Type", Client.JSON)
+                        .expect(200, 201));
         repeat("read link", 500, round -> {
             String link = path(
                     http.post(topic + "/read-links", "{\"expiry\": \"15m\"}").text("/url"));
@@ -222,15 +231,18 @@ final class MixedLoad implements AutoCloseable {
             http.ndjson(logs, 0, lines).expect(201);
             http.poll(logs, "kind=last&count=1000&partition_id=0");
         });
-        repeat("archived write", 3_000, round -> http.send(
-                        "POST",
-                        logs + "/events",
-                        "line",
-                        "Content-Type",
-                        "text/plain",
-                        "Keptlog-Durability",
-                        "archived")
-                .expect(201));
+        repeat(
+                "archived write",
+                3_000,
+                round -> http.send(
+                                "POST",
+                                logs + "/events",
+                                "line",
+                                "Content-Type",
+                                "text/plain",
+                                "Keptlog-Durability",
+                                "archived")
+                        .expect(201));
         repeat("administration", 3_000, round -> {
             http.produce(topic("brief", 2, "persisted", "none"), 0, "one");
             java.admin().deleteTopic(STREAM, "brief");
@@ -246,8 +258,10 @@ final class MixedLoad implements AutoCloseable {
         String claim = RawSocket.request("POST", topic + "/consumer-groups/idle/claims?wait=15s", "", RawSocket.ROOT);
         for (int i = 0; i < IDLE_WORKERS; i++) {
             // Workers that are told to come back do so.
-            repeat("waiting workers", 1_000, round -> RawSocket.exchange(server.port(), claim)
-                    .expect(204, 429, 503));
+            repeat(
+                    "waiting workers",
+                    1_000,
+                    round -> RawSocket.exchange(server.port(), claim).expect(204, 429, 503));
             Await.pause(10);
         }
     }
@@ -280,11 +294,11 @@ final class MixedLoad implements AutoCloseable {
     }
 
     private AtomicLong count(String name) {
-        return counts.computeIfAbsent(name, unused -> new AtomicLong());
+        return counts.computeIfAbsent(name, _ -> new AtomicLong());
     }
 
     private void watch(Worker worker) {
-        var unused = worker.termination().exceptionally(failure -> {
+        var _ = worker.termination().exceptionally(failure -> {
             failures.add("worker: " + failure);
             return null;
         });
@@ -308,8 +322,10 @@ final class MixedLoad implements AutoCloseable {
     @Override
     public void close() throws Exception {
         stopping = true;
-        Await.until("the end of the load", Duration.ofMinutes(3), () -> threads.stream()
-                .noneMatch(Thread::isAlive));
+        Await.until(
+                "the end of the load",
+                Duration.ofMinutes(3),
+                () -> threads.stream().noneMatch(Thread::isAlive));
         for (AutoCloseable client : clients) {
             client.close();
         }

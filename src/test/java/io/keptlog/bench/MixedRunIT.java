@@ -65,9 +65,11 @@ class MixedRunIT {
         }
         List<Sample> middle = samples.subList(SAMPLES / 3, 2 * SAMPLES / 3);
         List<Sample> last = samples.subList(2 * SAMPLES / 3, SAMPLES);
-        last.getLast().counts().forEach((activity, count) -> assertThat(count)
-                .as(activity)
-                .isGreaterThan(middle.getLast().counts().get(activity)));
+        last.getLast()
+                .counts()
+                .forEach((activity, count) -> assertThat(count)
+                        .as(activity)
+                        .isGreaterThan(middle.getLast().counts().get(activity)));
         // Workers that are between two waits make up most of the noise.
         assertThat(median(last, Sample::heapMib))
                 .as("live heap in MiB")

@@ -47,8 +47,9 @@ class ClaimCoordinatorTest {
     }
 
     private static void refused(ErrorCode code, ThrowingCallable call) {
-        assertThatThrownBy(call).isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
-                .isEqualTo(code));
+        assertThatThrownBy(call)
+                .isInstanceOfSatisfying(
+                        KeptlogException.class, e -> assertThat(e.code()).isEqualTo(code));
     }
 
     private void produce(int count, String key) {

@@ -111,8 +111,9 @@ class EarlierRecordsTest {
         node.kill();
 
         var message = new ClaimCall.FindJob.Message(null, 10, 0, 0);
-        assertThat(LongStream.range(0, 4).mapToObj(offset -> node.call(new ClaimCall.FindJob(offset, message, false))
-                        .end()))
+        assertThat(LongStream.range(0, 4)
+                        .mapToObj(offset -> node.call(new ClaimCall.FindJob(offset, message, false))
+                                .end()))
                 .containsExactly(DONE, FINISHED, FINISHED, DONE);
     }
 }

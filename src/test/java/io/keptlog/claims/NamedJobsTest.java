@@ -469,7 +469,7 @@ class NamedJobsTest {
         long before = node.writtenBytes();
 
         for (int i = 0; i < 100; i++) {
-            send(5, unused -> reminder.apply(random.nextInt(reminders)));
+            send(5, _ -> reminder.apply(random.nextInt(reminders)));
             assertThat(drain()).isEmpty();
         }
 

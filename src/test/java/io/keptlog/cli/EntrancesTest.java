@@ -43,8 +43,7 @@ import tools.jackson.databind.node.ObjectNode;
 @Tag("long")
 class EntrancesTest {
     /** Each has a value that is accepted and one that is refused, and those that get a warning or are spelled oddly. */
-    private static final Map<String, List<String>> OF_TOPICS = table(
-            """
+    private static final Map<String, List<String>> OF_TOPICS = table("""
             compression_algorithm gzip zip
             message_expiry 7d 0 6M 500ms soon
             max_topic_size 2GiB 1KiB
@@ -60,8 +59,7 @@ class EntrancesTest {
             stored_compression lz4 rar
             """);
 
-    private static final Map<String, List<String>> OF_GROUPS = table(
-            """
+    private static final Map<String, List<String>> OF_GROUPS = table("""
             order none random
             start 2020-01-01T00:00:00Z tomorrow
             lease 45s 2h 45
@@ -83,8 +81,7 @@ class EntrancesTest {
             result_expiry 2h 0s 366d
             """);
 
-    private static final Map<String, List<String>> OF_QUEUES = table(
-            """
+    private static final Map<String, List<String>> OF_QUEUES = table("""
             VisibilityTimeout 45 43201
             MessageRetentionPeriod 604800
             DelaySeconds 5 -1
@@ -101,8 +98,7 @@ class EntrancesTest {
             SqsManagedSseEnabled false true
             """);
 
-    private static final Map<String, List<String>> OF_INBOXES = table(
-            """
+    private static final Map<String, List<String>> OF_INBOXES = table("""
             key_from /customer customer
             id_from X-Delivery a:b
             keep_headers X-Event Cookie
@@ -398,8 +394,10 @@ class EntrancesTest {
             String description = entrance + ", " + what + ": " + answer + " and not " + expected;
             assertThat(answer.refusal.isEmpty()).as(description).isEqualTo(expected.refusal.isEmpty());
             assertThat(answer.refusal).as(description).contains(expected.refusal);
-            assertThat(answer.warnings).as(description).zipSatisfy(expected.warnings, (told, text) -> assertThat(told)
-                    .contains(text));
+            assertThat(answer.warnings)
+                    .as(description)
+                    .zipSatisfy(
+                            expected.warnings, (told, text) -> assertThat(told).contains(text));
             assertThat(state(entrance, path)).as(description).isEqualTo(state);
         }
     }

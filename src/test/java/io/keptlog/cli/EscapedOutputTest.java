@@ -60,11 +60,7 @@ class EscapedOutputTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     schedule get s t n | {'name': 'n', 'cron': #, 'zone': 'UTC', 'payload': #, 'problem': #, 'paused': false}
                     schedule list s t  | [{'name': 'n', 'every': '1s', 'problem': #, 'paused': false}]
                     inbox list s t     | [{'name': 'n', 'last_refusal': {'at': 0, 'reason': #}}]

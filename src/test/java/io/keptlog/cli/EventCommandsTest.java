@@ -262,8 +262,10 @@ class EventCommandsTest {
         produce(topic, "--key anna", "one".getBytes(UTF_8));
         sender.run("produce " + CommandUser.names(topic) + " " + Files.writeString(directory.resolve("lines"), "two"));
 
-        assertThat(root.get(topic + "/events").at("/events").valueStream().map(event -> event.path("key")
-                        .asString("none")))
+        assertThat(root.get(topic + "/events")
+                        .at("/events")
+                        .valueStream()
+                        .map(event -> event.path("key").asString("none")))
                 .containsExactly("anna", "none");
     }
 
@@ -305,9 +307,12 @@ class EventCommandsTest {
                         .err())
                 .contains("Line 10002", "Stored: 0");
 
-        assertThat(root.get(topic + "/events").at("/events").valueStream().map(event -> (event.path("job_options")
-                                + event.at("/headers/keptlog-task").asString(""))
-                        .replace('"', '\'')))
+        assertThat(root.get(topic + "/events")
+                        .at("/events")
+                        .valueStream()
+                        .map(event -> (event.path("job_options")
+                                        + event.at("/headers/keptlog-task").asString(""))
+                                .replace('"', '\'')))
                 .containsExactly(
                         "{'expires':'90s','unique':'x'}",
                         "{'replace':'x'}",

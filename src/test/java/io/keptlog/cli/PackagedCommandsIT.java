@@ -87,29 +87,22 @@ class PackagedCommandsIT {
                             + " && keptlog repair --data-dir data --partition shop/orders/0 --cut",
                     "quarantine"),
             new Case("reset-password", "keptlog reset-password root --data-dir copy", "root"),
-            new Case(
-                    "dev",
-                    """
+            new Case("dev", """
                     KEPTLOG_DATA_DIR=data KEPTLOG_CLUSTER_NODES=wrong keptlog dev --port 0 > dev.out 2>&1 &
                     until grep -qs 'console is at' dev.out; do kill -0 $! || { cat dev.out; exit 1; }; sleep 0.2; done
                     (eval "$(grep ^export dev.out)"; keptlog queue create "$KEPTLOG_CLIENT_STREAM" jobs)
                     kill $!
-                    wait $! || [ $? = 143 ]""",
-                    "/000000000000/jobs"),
+                    wait $! || [ $? = 143 ]""", "/000000000000/jobs"),
             new Case("drill", "keptlog drill --directory . --kills 1 --seconds 1", "acknowledged"),
-            new Case(
-                    "dev-cluster",
-                    """
+            new Case("dev-cluster", """
                     keptlog dev-cluster --bookies=2 --brokers=1 --port=0 > cluster.out 2>&1 &
-                    until grep -s 'is ready' cluster.out; do kill -0 $! || { cat cluster.out; exit 1; }; sleep 0.2; done""",
-                    "dev-cluster is ready"));
+                    until grep -s 'is ready' cluster.out; do kill -0 $! || { cat cluster.out; exit 1; }; sleep 0.2; done""", "dev-cluster is ready"));
 
     /** Hidden commands: dev-cluster starts the first three, and the last one has made the package's small jar. */
     private static final Set<String> INDIRECT = Set.of("dev-zookeeper", "dev-bookie", "dev-autorecovery", "client-jar");
 
     @SuppressWarnings("InlineFormatString")
-    private static final String SCRIPT =
-            """
+    private static final String SCRIPT = """
             set -eu -o pipefail
             ARCHIVE=file://$PWD/archive SEGMENT=streams/0/topics/0/partitions/0/00000000000000000000.log
             keptlog --keptlog.data-dir=data --keptlog.write-timeout=30s > server.out 2>&1 &
@@ -148,10 +141,11 @@ class PackagedCommandsIT {
                 SCRIPT.formatted(script(BESIDE_A_SERVER), script(WITHOUT_A_SERVER)), directory, port, environment);
 
         assertThat(outcome.exitCode()).as(outcome.output()).isZero();
-        assertThat(all()).allSatisfy(one -> assertThat(
-                        outcome.output().split(title(one), -1)[1].split("#case ", -1)[0])
-                .as(one.command())
-                .contains(one.shows()));
+        assertThat(all())
+                .allSatisfy(one -> assertThat(
+                                outcome.output().split(title(one), -1)[1].split("#case ", -1)[0])
+                        .as(one.command())
+                        .contains(one.shows()));
     }
 
     private static Stream<Case> all() {

@@ -119,8 +119,7 @@ class WorkCommandTest {
     void theEndOfStandardErrorGoesWithAFailureAndStillReachesTheWorkersOwn() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
                 .fill("fails", "rejects", "lingers", "waits");
-        Path handler = script(
-                """
+        Path handler = script("""
                 case $KEPTLOG_KEY in
                     fails) seq 100000 >&2; printf '\\033[31mno such table\\033[0m\\n' >&2; exit 1;;
                     rejects) echo 'no address' > /dev/stderr; exit 65;;
@@ -149,8 +148,7 @@ class WorkCommandTest {
     void theExitCodeDecidesAndAJobMayOutlastItsLease() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'backoff': '10ms', 'max_deliveries': 2, 'lease': '7s'")
                 .fill("slow", "flaky", "flaky", "bad", "bad", "broken");
-        Path handler = script(
-                """
+        Path handler = script("""
                 echo $KEPTLOG_OFFSET/$KEPTLOG_DELIVERY_COUNT >> $KEPTLOG_KEY
                 case $KEPTLOG_KEY$KEPTLOG_OFFSET/$KEPTLOG_DELIVERY_COUNT in
                     slow*/1) sleep 7.5;; flaky1/1 | broken*) exit 3;; bad*) exit 65;;
@@ -213,8 +211,7 @@ class WorkCommandTest {
     void helpersThatHaveLeftTheirParentEndWithAFailedCommandOrAtItsTimeout() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'on_dead_letter': 'skip'")
                 .fill("done", "failed", "slow");
-        Path handler = script(
-                """
+        Path handler = script("""
                 (sleep 100 > /dev/null 2>&1 & echo $! > $KEPTLOG_KEY)
                 case $KEPTLOG_KEY in failed) exit 1;; slow) kill -0 $(cat done) && touch spared; sleep 100;; esac""");
 
@@ -337,13 +334,8 @@ class WorkCommandTest {
     @Test
     void anEndpointThatIsAwayCostsNoDeliveryAndGetsCloudEventsHeadersByTheirNames() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "'max_deliveries': 1, 'backoff': '10ms'");
-        root.send(
-                        "POST",
-                        topic + "/events",
-                        """
-                        {"events": [{"base64": "AA==", "headers": {"ce-subject": "\\"5 €\\" 100%", "ce-source": "a%20b"}}]}""",
-                        "Content-Type",
-                        "application/vnd.keptlog.events+json")
+        root.send("POST", topic + "/events", """
+                        {"events": [{"base64": "AA==", "headers": {"ce-subject": "\\"5 €\\" 100%", "ce-source": "a%20b"}}]}""", "Content-Type", "application/vnd.keptlog.events+json")
                 .expect(201);
         var statuses = new ConcurrentLinkedQueue<>(List.of(503, 429, 502, 204));
         List<Headers> received = new CopyOnWriteArrayList<>();
@@ -396,7 +388,7 @@ class WorkCommandTest {
                         .isPositive();
                 assertThat(in.read()).isPositive();
                 connection.getOutputStream().write("HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n".getBytes(UTF_8));
-                var unused = in.read();
+                var _ = in.read();
             } catch (IOException closed) {
                 // The test is over, or the worker has closed the connection.
             }
@@ -432,8 +424,7 @@ class WorkCommandTest {
     @Test
     void theOutputOfACommandBecomesItsResult() throws IOException {
         WorkGroup group = WorkGroup.create(root, topic, "").fill("a", "b", "c", "d", "e", "f", "g", "h");
-        Path handler = script(
-                """
+        Path handler = script("""
                 case $KEPTLOG_OFFSET in
                   0) printf '{ "price": 1.10,\\n "id": 123456789012345678901234567890 }\\r\\n';;
                   1) echo 007; echo 'größe "2"' > /dev/stdout;;
@@ -487,8 +478,7 @@ class WorkCommandTest {
         root.send("POST", topic + "/events?task=next", "b").expect(201);
         String job = topic + "/consumer-groups/" + group.name() + "/jobs/0/0";
         assertThat(sent.out()).contains(root.get(job).has("/task", "größe").text("/message_id"));
-        Path handler = script(
-                """
+        Path handler = script("""
                 if [ $KEPTLOG_OFFSET = 1 ]; then echo $KEPTLOG_TASK > task; exit 0; fi
                 trap 'touch ended; exit 1' TERM
                 touch started

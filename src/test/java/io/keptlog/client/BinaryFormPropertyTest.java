@@ -196,8 +196,7 @@ class BinaryFormPropertyTest {
                 .withHeader("a\"", "2")
                 .withIdempotencyKey("once");
         assertThat(new String(bytes(() -> JsonEvents.body(pending(List.of(message)))), UTF_8))
-                .isEqualTo(
-                        """
+                .isEqualTo("""
                         {"events":[{"base64":"e30=","key":{"base64":"aw=="},"content_type":"application/json","id":"12",\
                         "deliver_at":"1970-01-01T00:00:01.000000005Z","other_headers":[{"name":"a\\"","value":{"base64":"MQ=="}},\
                         {"name":"a\\"","value":{"base64":"Mg=="}}]}]}""");
@@ -314,7 +313,7 @@ class BinaryFormPropertyTest {
             }
         };
         var form = new EventForm(split, EventAttributes.NONE, null, null, null, false, false, false);
-        var unused = codec.read(new ByteArrayInputStream(body), body.length, form, sink, bytes -> {});
+        var _ = codec.read(new ByteArrayInputStream(body), body.length, form, sink, bytes -> {});
         return builder.count() == 0 ? null : builder.build();
     }
 

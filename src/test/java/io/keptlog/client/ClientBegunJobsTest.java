@@ -88,7 +88,7 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
             socket.setSoTimeout(10);
             while (!isOver.getAsBoolean()) {
                 try {
-                    var unused = socket.getInputStream().read();
+                    var _ = socket.getInputStream().read();
                 } catch (SocketTimeoutException noReply) {
                     // The timeout only lets the loop look at its condition.
                 }
@@ -302,7 +302,7 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
                 }
                 default -> {
                     Pipe pipe = Pipe.open();
-                    try (Pipe.SinkChannel unused = pipe.sink()) {
+                    try (Pipe.SinkChannel _ = pipe.sink()) {
                         pipe.source().read(ByteBuffer.allocate(1));
                     } catch (ClosedByInterruptException stop) {
                         seen.add(event.text());
@@ -318,7 +318,7 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
 
     private void sendBatchThatFails() {
         try (Producer producer = direct.newProducer().build()) {
-            var unused = producer.sendWithLast(stream, TOPIC, List.of(Message.text("charge")), Message.text("ship"));
+            var _ = producer.sendWithLast(stream, TOPIC, List.of(Message.text("charge")), Message.text("ship"));
         }
     }
 
@@ -334,7 +334,7 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
     void aLastJobWhoseBatchHasFailedIsADeadLetterWithoutRunning(boolean inBatches) {
         sendBatchThatFails();
         Worker.Builder settings = worker(3);
-        var unused = inBatches
+        var _ = inBatches
                 ? settings.startBatch(events -> events.forEach(this::failToCharge))
                 : settings.start(this::failToCharge);
 
@@ -353,7 +353,7 @@ class ClientBegunJobsTest extends ClientFixture implements WorkerListener {
 
     @Test
     void cancellingALastJobCancelsItsBatch() {
-        var unused = worker(3);
+        var _ = worker(3);
         sendBatchThatFails();
         direct.admin().cancelJob(stream, TOPIC, GROUP, 0, 1);
 

@@ -122,7 +122,7 @@ class ClientIsolationTest extends ClientFixture {
                         var next = new CountDownLatch(1);
                         previous.getAndSet(next).countDown();
                         store("relay");
-                        var unused = next.await(1, TimeUnit.SECONDS);
+                        var _ = next.await(1, TimeUnit.SECONDS);
                     }
                     running.decrementAndGet();
                 });

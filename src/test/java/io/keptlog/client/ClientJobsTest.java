@@ -63,18 +63,14 @@ class ClientJobsTest extends ClientFixture {
     /** Renders each order, but rejects the order 13 and has no usable result for the order 14. */
     private void work() {
         assertThat(billing.counts().complete()).isTrue();
-        var unused = direct.newWorker(stream, "billing", "billing")
-                .concurrency(4)
-                .start(event -> {
-                    long order = JsonMapper.shared()
-                            .readTree(event.payload())
-                            .path("order")
-                            .asLong(0);
-                    if (order == 13) {
-                        throw new RejectException("This order is unlucky.");
-                    }
-                    event.job().setResult(order == 14 ? "x".repeat(70_000) : new Invoice(order, 950));
-                });
+        var _ = direct.newWorker(stream, "billing", "billing").concurrency(4).start(event -> {
+            long order =
+                    JsonMapper.shared().readTree(event.payload()).path("order").asLong(0);
+            if (order == 13) {
+                throw new RejectException("This order is unlucky.");
+            }
+            event.job().setResult(order == 14 ? "x".repeat(70_000) : new Invoice(order, 950));
+        });
     }
 
     private static List<Render> renders(long from, long to) {

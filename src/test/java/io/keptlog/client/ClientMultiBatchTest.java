@@ -198,7 +198,7 @@ class ClientMultiBatchTest extends ClientFixture {
         FaultyFiles.Hold slow = files.hold(Call.SYNC, logOf(1));
         CompletableFuture<Receipt> stalled;
         try {
-            var unused = producer.send(stream, WIDE, text(0));
+            var _ = producer.send(stream, WIDE, text(0));
             first.awaitArrival();
             stalled = producer.send(stream, WIDE, text(1));
             var neighbour = producer.send(stream, WIDE, text(2));

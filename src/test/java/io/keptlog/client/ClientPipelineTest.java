@@ -95,7 +95,7 @@ class ClientPipelineTest extends ClientFixture {
                     last.countDown();
                 })
                 .forEach(result -> {
-                    var unused = result.thenAccept(receipt -> order.add(receipt.offset()));
+                    var _ = result.thenAccept(receipt -> order.add(receipt.offset()));
                 });
         watched.countDown();
         producer.flush();
@@ -260,22 +260,21 @@ class ClientPipelineTest extends ClientFixture {
         Fault fault(Random random, boolean mayBeFinal) {
             int delayMillis = random.nextInt(3) * random.nextInt(30);
             boolean freesAStray = random.nextInt(10) == 0;
-            Fault fault =
-                    switch (random.nextInt(30)) {
-                        case 0 -> (exchange, body) -> {};
-                        case 1, 2 -> proxy.loseReply();
-                        case 3, 4 -> (exchange, body) -> strays.add(new Stray(exchange, body));
-                        case 5 -> FaultyProxy.refuse(429, "too_many_requests", 0);
-                        case 6 ->
-                            !mayBeFinal
-                                    ? proxy::pass
-                                    : (exchange, body) -> {
-                                        strays.add(new Stray(exchange, body));
-                                        exchange.sendResponseHeaders(500, -1);
-                                    };
-                        case 7 -> mayBeFinal ? FaultyProxy.refuse(403, "unauthorized", 0) : proxy::pass;
-                        default -> proxy::pass;
-                    };
+            Fault fault = switch (random.nextInt(30)) {
+                case 0 -> (exchange, body) -> {};
+                case 1, 2 -> proxy.loseReply();
+                case 3, 4 -> (exchange, body) -> strays.add(new Stray(exchange, body));
+                case 5 -> FaultyProxy.refuse(429, "too_many_requests", 0);
+                case 6 ->
+                    !mayBeFinal
+                            ? proxy::pass
+                            : (exchange, body) -> {
+                                strays.add(new Stray(exchange, body));
+                                exchange.sendResponseHeaders(500, -1);
+                            };
+                case 7 -> mayBeFinal ? FaultyProxy.refuse(403, "unauthorized", 0) : proxy::pass;
+                default -> proxy::pass;
+            };
             return (exchange, body) -> {
                 if (freesAStray) {
                     deliverOne();

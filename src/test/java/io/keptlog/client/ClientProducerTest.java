@@ -78,7 +78,7 @@ class ClientProducerTest extends ClientFixture {
         try (Producer producer = client.newProducer().build()) {
             List<Message> jobs =
                     List.of(Message.text("a").withKey("a"), Message.text("b").withKey("b"));
-            var unused = send(producer, "before");
+            var _ = send(producer, "before");
             proxy.next("last=true", proxy.loseReply());
             List<Receipt> receipts = producer.sendWithLast(stream, TOPIC, jobs, Message.text("last"));
 
@@ -91,8 +91,9 @@ class ClientProducerTest extends ClientFixture {
                             .toList());
             assertThatThrownBy(() -> producer.sendWithLast(
                             stream, TOPIC, jobs, Message.text("last").withExpires(Duration.ofHours(1))))
-                    .isInstanceOfSatisfying(SendException.class, e -> assertThat(e.outcome())
-                            .isEqualTo(SendException.Outcome.NOT_STORED));
+                    .isInstanceOfSatisfying(
+                            SendException.class,
+                            e -> assertThat(e.outcome()).isEqualTo(SendException.Outcome.NOT_STORED));
         }
     }
 
@@ -365,7 +366,7 @@ class ClientProducerTest extends ClientFixture {
     @Test
     void badMessagesDoNotTakeTheirBatchAlong() {
         Producer producer = client.newProducer().batchBytes(8 << 20).build();
-        var unused = sendHeld(producer);
+        var _ = sendHeld(producer);
         var results = Stream.of(
                         Message.text("a"),
                         Message.text("x").withId("no id"),

@@ -133,9 +133,9 @@ class ClientResizeTest extends ClientFixture {
     void messagesLeaveARemovedPartitionUnlessTheyNameIt() throws Exception {
         addPartition();
         Producer producer = started();
-        var unused = sendHeld(producer, moving("a"), proxy::pass);
+        var _ = sendHeld(producer, moving("a"), proxy::pass);
         var named = producer.send(stream, TOPIC, Message.text("named").withPartition(1));
-        unused = producer.send(stream, TOPIC, moving("b"));
+        var _ = producer.send(stream, TOPIC, moving("b"));
         removePartition();
         release.countDown();
         producer.close();

@@ -118,7 +118,7 @@ class ClientRunningJobTest extends ClientFixture implements WorkerListener {
                         "{\"jobs\":[{\"index\":1,\"state\":\"done\"},{\"index\":0,\"error\":{\"status\":503}}],\"more\":true}"));
         var isFixed = new AtomicBoolean();
         Queue<String> seen = new ConcurrentLinkedQueue<>();
-        try (Worker unused = worker().afterFailures(true).start(event -> {
+        try (Worker _ = worker().afterFailures(true).start(event -> {
             JobBatch batch = event.job().batch();
             if (batch != null) {
                 seen.add(batch.failed() + " of " + batch.total() + " "

@@ -86,8 +86,11 @@ class ClientSendOptionsTest extends ClientFixture {
     }
 
     private TaskWorker.Builder worker() {
-        return jobs.newWorker().action(Act.class, this::act, options -> options.maxDeliveries(2)
-                .onDead((task, job) -> seen.add("dead")));
+        return jobs.newWorker()
+                .action(
+                        Act.class,
+                        this::act,
+                        options -> options.maxDeliveries(2).onDead((task, job) -> seen.add("dead")));
     }
 
     private List<Event> events() {

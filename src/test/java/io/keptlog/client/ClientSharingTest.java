@@ -76,7 +76,7 @@ class ClientSharingTest extends ClientFixture {
         var release = new CountDownLatch(1);
         long before = proxy.count("/events");
         proxy.next("/events", proxy.holdUntil(release, proxy::pass));
-        var unused = send(producer, "holds the others back");
+        var _ = send(producer, "holds the others back");
         until(() -> proxy.count("/events") > before);
         List<CompletableFuture<Receipt>> results = Stream.of("a", "b")
                 .flatMap(text -> TOPICS.stream()
@@ -96,11 +96,12 @@ class ClientSharingTest extends ClientFixture {
         for (int i = 0; i < results.size(); i++) {
             assertThat(results.get(i).join().offset()).isEqualTo(2 + i / TOPICS.size());
         }
-        assertThat(TOPICS).allSatisfy(topic -> assertThat(texts(direct.newReader(stream, topic)
-                        .build()
-                        .poll(Duration.ZERO)
-                        .events()))
-                .containsExactly("first", "second", "a", "b"));
+        assertThat(TOPICS)
+                .allSatisfy(topic -> assertThat(texts(direct.newReader(stream, topic)
+                                .build()
+                                .poll(Duration.ZERO)
+                                .events()))
+                        .containsExactly("first", "second", "a", "b"));
     }
 
     @Test
@@ -138,8 +139,7 @@ class ClientSharingTest extends ClientFixture {
         try (Producer producer = direct.newProducer().build()) {
             until(() -> {
                 for (int i = 0; i < 20 * TOPICS.size() && sent.size() - handled.size() < 500; i++) {
-                    var unused =
-                            producer.send(stream, TOPICS.get(i % TOPICS.size()), Message.text("job " + sent.size()));
+                    var _ = producer.send(stream, TOPICS.get(i % TOPICS.size()), Message.text("job " + sent.size()));
                     sent.add("job " + sent.size() + "/1");
                 }
                 return condition.getAsBoolean();

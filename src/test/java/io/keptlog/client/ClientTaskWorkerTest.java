@@ -58,9 +58,11 @@ class ClientTaskWorkerTest extends ClientFixture {
     @Test
     void aLastJobGetsTheResultsOfItsBatchThroughTheHooks() {
         squaring()
-                .task(Sum.class, (task, job) -> job.batch(Long.class).results().stream()
-                        .mapToLong(Long::longValue)
-                        .sum())
+                .task(
+                        Sum.class,
+                        (task, job) -> job.batch(Long.class).results().stream()
+                                .mapToLong(Long::longValue)
+                                .sum())
                 .around((job, task, proceed) -> task instanceof Sum ? 1 + (Long) proceed.call() : proceed.call())
                 .around((job, task, proceed) -> task instanceof Sum ? 10 * (Long) proceed.call() : proceed.call())
                 .start();
@@ -158,8 +160,10 @@ class ClientTaskWorkerTest extends ClientFixture {
     void aHandlerThatNeverBlocksSeesItsTimeLimitAndHasThenFailed() {
         JobHandle<Void> mail = jobs.send(new Mail("ann"));
         jobs.newWorker()
-                .action(Mail.class, this::computeUntilCancelled, options -> options.maxDeliveries(1)
-                        .timeLimit(Duration.ofMillis(50)))
+                .action(
+                        Mail.class,
+                        this::computeUntilCancelled,
+                        options -> options.maxDeliveries(1).timeLimit(Duration.ofMillis(50)))
                 .start();
 
         until(() -> mail.status().state() == JobState.DEAD);

@@ -73,9 +73,10 @@ class ClientWorkerTest extends ClientFixture {
         worker().concurrency(4).maxMessages(3).start(this::see);
         awaitFinished();
         assertThat(seen).hasSize(40).allMatch(one -> one.endsWith("/1"));
-        List.of("0", "1", "2", "3").forEach(key -> assertThat(
-                        seen.stream().filter(one -> one.startsWith(key)).toList())
-                .isSorted());
+        List.of("0", "1", "2", "3")
+                .forEach(key -> assertThat(
+                                seen.stream().filter(one -> one.startsWith(key)).toList())
+                        .isSorted());
     }
 
     @Test
@@ -134,7 +135,7 @@ class ClientWorkerTest extends ClientFixture {
         direct.admin().createGroup(stream, TOPIC, GROUP, Map.of("max_deliveries", "1", "lease", "1h"));
         store("a");
         proxy.next("slots=", (exchange, body) -> {
-            var unused = proxy.forward(exchange, body);
+            var _ = proxy.forward(exchange, body);
             release.await();
         });
         Worker worker = worker().start(event -> seen.add("too early"));
@@ -157,7 +158,7 @@ class ClientWorkerTest extends ClientFixture {
         direct.admin().createGroup(stream, TOPIC, GROUP, Map.of("max_deliveries", "1", "lease", "1h"));
         store("a");
         proxy.next("slots=", (exchange, body) -> {
-            var unused = proxy.forward(exchange, body);
+            var _ = proxy.forward(exchange, body);
             FaultyProxy.refuse(503, "not_primary", 1).apply(exchange, body);
         });
 
@@ -427,7 +428,7 @@ class ClientWorkerTest extends ClientFixture {
             running.add(event.text());
             company.add(List.copyOf(running));
             // The work, during which another handler could start.
-            var unused = release.await(300, TimeUnit.MILLISECONDS);
+            var _ = release.await(300, TimeUnit.MILLISECONDS);
             running.remove(event.text());
             see(event);
         });

@@ -53,9 +53,11 @@ class InlineJobsTest {
                     default -> task.n() * task.n();
                 };
             })
-            .task(Sum.class, (task, job) -> job.batch(Long.class).results().stream()
-                    .mapToLong(Long::longValue)
-                    .sum());
+            .task(
+                    Sum.class,
+                    (task, job) -> job.batch(Long.class).results().stream()
+                            .mapToLong(Long::longValue)
+                            .sum());
 
     record Square(long n) implements Task<Long> {}
 

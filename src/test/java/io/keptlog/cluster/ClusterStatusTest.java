@@ -35,8 +35,9 @@ class ClusterStatusTest {
                 Client client = ClusterHttpTest.clientOf(server);
                 awaitFindings(client, "zookeeper_down", "bookie_down");
                 assertThat(client.get("/cluster/zookeeper").json().valueStream())
-                        .extracting(one -> one.get("address").asString(), one -> one.path("role")
-                                .asString(""))
+                        .extracting(
+                                one -> one.get("address").asString(),
+                                one -> one.path("role").asString(""))
                         .containsExactly(
                                 tuple(cluster.metadataUri().replace("zk:", ""), "standalone"), tuple(down, ""));
                 assertThat(warningsOfNewStream(client, "tight")).containsExactly("no_spare_bookie");
@@ -73,11 +74,13 @@ class ClusterStatusTest {
         var expected = new ArrayList<>(
                 List.of("ZooKeeper needs 2 of its 2 servers, and has 1 in its quorum.", "There is no second broker."));
         expected.addAll(List.of(reasons));
-        Awaitility.await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(client.get("/cluster/status")
-                        .at("/reasons")
-                        .valueStream()
-                        .map(JsonNode::asString))
-                .isEqualTo(expected));
+        Awaitility.await()
+                .atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> assertThat(client.get("/cluster/status")
+                                .at("/reasons")
+                                .valueStream()
+                                .map(JsonNode::asString))
+                        .isEqualTo(expected));
     }
 
     private static List<String> warningsOfNewStream(Client client, String name) {
@@ -85,9 +88,10 @@ class ClusterStatusTest {
     }
 
     private static void awaitFindings(Client client, String... reasons) {
-        Awaitility.await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(
-                        client.get("/attention").json().findValuesAsString("reason"))
-                .filteredOn(reason -> !reason.endsWith("nearly_full"))
-                .containsExactlyInAnyOrder(reasons));
+        Awaitility.await()
+                .atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> assertThat(client.get("/attention").json().findValuesAsString("reason"))
+                        .filteredOn(reason -> !reason.endsWith("nearly_full"))
+                        .containsExactlyInAnyOrder(reasons));
     }
 }

@@ -36,9 +36,10 @@ class MissedDeletionTest {
             var before = broker.ownership().open();
 
             metadata.children("/keptlog/brokers").forEach(id -> metadata.delete("/keptlog/brokers/" + id));
-            Await.until("the owner has noticed", Duration.ofMinutes(1), () -> !broker.ownership()
-                    .open()
-                    .equals(before));
+            Await.until(
+                    "the owner has noticed",
+                    Duration.ofMinutes(1),
+                    () -> !broker.ownership().open().equals(before));
 
             refused(ErrorCode.PRODUCE_TIMEOUT, () -> stored.awaitReplicated(soon()));
         }

@@ -71,8 +71,9 @@ final class QueueThroughTwoBrokers {
     }
 
     private Reply completedTask() {
-        await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> sqs.call("ListMessageMoveTasks", deadLetterQueue())
-                .has("/Results/0/Status", "COMPLETED"));
+        await().atMost(Duration.ofSeconds(60))
+                .untilAsserted(() ->
+                        sqs.call("ListMessageMoveTasks", deadLetterQueue()).has("/Results/0/Status", "COMPLETED"));
         assertThat(SqsClient.bodies(sqs.receive("dead.fifo", ""))).isEmpty();
         return sqs.call("ListMessageMoveTasks", deadLetterQueue());
     }

@@ -215,8 +215,11 @@ class StaleBrokerTest {
         Await.until(
                 "the reader waits",
                 PATIENCE,
-                () -> stale.get("/clients").json().valueStream().anyMatch(client -> client.path("user_id")
-                        .equals(healthy.get("/users/" + user).at("/id"))));
+                () -> stale.get("/clients")
+                        .json()
+                        .valueStream()
+                        .anyMatch(client -> client.path("user_id")
+                                .equals(healthy.get("/users/" + user).at("/id"))));
 
         paused.cutOff();
         healthy.delete("/users/" + user + "/personal-access-tokens/laptop").expect(204);
@@ -602,9 +605,10 @@ class StaleBrokerTest {
 
         paused.cutOff();
         var first = CompletableFuture.runAsync(() -> healthy.delete(token + "/laptop"), Thread::startVirtualThread);
-        Await.until("the first call has deleted it", PATIENCE, () -> healthy.get(token)
-                .json()
-                .isEmpty());
+        Await.until(
+                "the first call has deleted it",
+                PATIENCE,
+                () -> healthy.get(token).json().isEmpty());
         healthy.delete(token + "/laptop").expect(404);
 
         isAnswered(paused.askAndReconnect(() -> byToken.get("/personal-access-tokens")), 401);

@@ -138,12 +138,14 @@ final class Names {
 
     private static Map<String, JsonNode> operations(JsonNode api) {
         Map<String, JsonNode> operations = new TreeMap<>();
-        api.path("paths").properties().forEach(path -> path.getValue()
+        api.path("paths")
                 .properties()
-                .forEach(method -> operations.put(
-                        method.getKey().toUpperCase(Locale.ROOT) + " "
-                                + path.getKey().replaceAll("\\{[^}]*}", "{}"),
-                        method.getValue())));
+                .forEach(path -> path.getValue()
+                        .properties()
+                        .forEach(method -> operations.put(
+                                method.getKey().toUpperCase(Locale.ROOT) + " "
+                                        + path.getKey().replaceAll("\\{[^}]*}", "{}"),
+                                method.getValue())));
         return operations;
     }
 

@@ -24,8 +24,9 @@ class ReleasedFormatsTest {
         List<String> released = Files.readAllLines(Path.of("src/test/resources/releases/formats.txt"));
         assertThat(present)
                 .as("the formats of this build; if they are new, raise the version in the POMs")
-                .satisfiesAnyOf(build -> assertThat(build).isEqualTo(released), build -> assertThat(build.getFirst())
-                        .isNotEqualTo(released.getFirst()));
+                .satisfiesAnyOf(
+                        build -> assertThat(build).isEqualTo(released),
+                        build -> assertThat(build.getFirst()).isNotEqualTo(released.getFirst()));
     }
 
     private static List<String> formats(String number) throws ClassNotFoundException {

@@ -77,9 +77,12 @@ final class SampleDeadLetters {
         fail("moved back", 1);
         String tasks = "{'SourceArn': '" + sqs.arn("bills-dead") + "'}";
         sqs.call("StartMessageMoveTask", tasks).expect(200);
-        Await.until("the task is completed", PATIENCE, () -> sqs.call("ListMessageMoveTasks", tasks)
-                .text("/Results/0/Status")
-                .equals("COMPLETED"));
+        Await.until(
+                "the task is completed",
+                PATIENCE,
+                () -> sqs.call("ListMessageMoveTasks", tasks)
+                        .text("/Results/0/Status")
+                        .equals("COMPLETED"));
         receive("bills");
         fail("deleted", 2);
         sqs.on("bills-dead", "DeleteMessage", receive("bills-dead")).expect(200);

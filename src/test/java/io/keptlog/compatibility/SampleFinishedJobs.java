@@ -80,10 +80,12 @@ final class SampleFinishedJobs {
                         "StartMessageMoveTask",
                         "{'SourceArn': '" + dead + "', 'DestinationArn': '" + sqs.arn("elsewhere") + "'}")
                 .expect(200);
-        Await.until("the task is completed", Duration.ofMinutes(1), () -> sqs.call(
-                        "ListMessageMoveTasks", "{'SourceArn': '" + dead + "'}")
-                .text("/Results/0/Status")
-                .equals("COMPLETED"));
+        Await.until(
+                "the task is completed",
+                Duration.ofMinutes(1),
+                () -> sqs.call("ListMessageMoveTasks", "{'SourceArn': '" + dead + "'}")
+                        .text("/Results/0/Status")
+                        .equals("COMPLETED"));
         for (String queue : List.of("mails", "mails-dead", "elsewhere")) {
             sample.ask("GET", stream + "/topics/" + queue + "/consumer-groups/" + queue + "/jobs/0/0", "", Map.of());
         }

@@ -68,8 +68,10 @@ final class SampleSchedules {
         await("paused", "a missed time", schedule -> schedule.path("missed").asLong(0) > 0);
         JsonNode before = sample.call("GET", path("paused"), "").at("/last_job/offset");
         set("paused", EACH_SECOND);
-        await("paused", "another job", schedule -> !schedule.at("/last_job/offset")
-                .equals(before));
+        await(
+                "paused",
+                "another job",
+                schedule -> !schedule.at("/last_job/offset").equals(before));
         set("paused", "{'every':'1s','payload':'tick','paused':true}");
     }
 

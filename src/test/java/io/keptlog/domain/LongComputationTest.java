@@ -44,13 +44,13 @@ class LongComputationTest {
     }
 
     private void occupy(int user, boolean toEnd, Runnable inThePlace) {
-        var unused = start(user, toEnd, "first", inThePlace);
+        var _ = start(user, toEnd, "first", inThePlace);
         Await.until("the place is taken", PATIENCE, () -> order.contains("first"));
     }
 
     private void lineUp(int user, String name) {
         int before = places.waiting();
-        var unused = start(user, false, name, () -> {});
+        var _ = start(user, false, name, () -> {});
         Await.until(name + " waits", PATIENCE, () -> places.waiting() > before);
     }
 
@@ -127,7 +127,7 @@ class LongComputationTest {
             }
             LongComputation.awaitTimeSlice();
         });
-        var unused = start(1, false, "other", this::computeUntilReleased);
+        var _ = start(1, false, "other", this::computeUntilReleased);
         Await.until("the other one runs", PATIENCE, () -> order.contains("other"));
 
         answered.complete(null);

@@ -36,7 +36,7 @@ class NodeNamesTest {
                 public Stream<InetAddress> lookupByName(String host, LookupPolicy policy) throws UnknownHostException {
                     if (hanging.contains(host)) {
                         hangs.countDown();
-                        boolean unused = Deadline.in(Duration.ofMinutes(2)).await(end);
+                        boolean _ = Deadline.in(Duration.ofMinutes(2)).await(end);
                     }
                     String address = records.get(host);
                     if (address == null) {

@@ -91,8 +91,9 @@ class ApiListsTest {
                     .getLocation()
                     .getPath();
             if (handler.getBeanType().getName().startsWith("io.keptlog.") && !code.contains("test-classes")) {
-                mapping.getMethodsCondition().getMethods().forEach(method -> mapping.getPatternValues()
-                        .forEach(path -> served.add(method + " " + path)));
+                mapping.getMethodsCondition()
+                        .getMethods()
+                        .forEach(method -> mapping.getPatternValues().forEach(path -> served.add(method + " " + path)));
             }
         });
         for (SecretRoute route : secretRoutes) {
@@ -102,9 +103,12 @@ class ApiListsTest {
         }
         served.removeAll(NO_OPERATIONS);
         Set<String> described = new TreeSet<>();
-        root.get("/v3/api-docs").at("/paths").properties().forEach(path -> path.getValue()
-                .propertyNames()
-                .forEach(method -> described.add(method.toUpperCase(Locale.ROOT) + " " + path.getKey())));
+        root.get("/v3/api-docs")
+                .at("/paths")
+                .properties()
+                .forEach(path -> path.getValue()
+                        .propertyNames()
+                        .forEach(method -> described.add(method.toUpperCase(Locale.ROOT) + " " + path.getKey())));
         assertThat(described)
                 .as("a route that is hidden from springdoc needs an entry in openapi-base.yaml")
                 .containsExactlyInAnyOrderElementsOf(served);

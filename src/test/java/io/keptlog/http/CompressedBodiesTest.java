@@ -30,13 +30,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CompressedBodiesTest extends EventsFixture {
     private static byte[] compressed(String coding, String text) throws IOException {
         var bytes = new ByteArrayOutputStream();
-        try (OutputStream out =
-                switch (coding) {
-                    case "gzip" -> new GZIPOutputStream(bytes);
-                    case "deflate" -> new DeflaterOutputStream(bytes);
-                    case "raw" -> new DeflaterOutputStream(bytes, new Deflater(Deflater.DEFAULT_COMPRESSION, true));
-                    default -> new ZstdOutputStream(bytes);
-                }) {
+        try (OutputStream out = switch (coding) {
+            case "gzip" -> new GZIPOutputStream(bytes);
+            case "deflate" -> new DeflaterOutputStream(bytes);
+            case "raw" -> new DeflaterOutputStream(bytes, new Deflater(Deflater.DEFAULT_COMPRESSION, true));
+            default -> new ZstdOutputStream(bytes);
+        }) {
             out.write(text.getBytes(UTF_8));
         }
         return bytes.toByteArray();

@@ -184,11 +184,7 @@ class DeclarationTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     {'mode': 'again'}                                    | 'mode' can only be
                     {'mode': 'start', 'dry_run': true}                   | 'dry_run' works only
                     {'schedules': {'a': {}}}                             | Only a worker declares

@@ -53,9 +53,10 @@ class DeliveryTimeTest extends EventsFixture {
         Instant after = Instant.now().plusMillis(1);
 
         Duration delay = Duration.ofMinutes(90);
-        assertThat(each(read("?limit=2000"), "deliver_at")).hasSize(1_005).allSatisfy(time -> assertThat(
-                        Instant.parse(time.replace("'", "")))
-                .isBetween(before.plus(delay), after.plus(delay)));
+        assertThat(each(read("?limit=2000"), "deliver_at"))
+                .hasSize(1_005)
+                .allSatisfy(time -> assertThat(Instant.parse(time.replace("'", "")))
+                        .isBetween(before.plus(delay), after.plus(delay)));
         assertThat(root.poll(topic, "kind=first").payloads()).isNotEmpty();
     }
 

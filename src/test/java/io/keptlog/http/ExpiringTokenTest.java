@@ -24,13 +24,16 @@ class ExpiringTokenTest {
         String lasting = create(8);
         try {
             assertThat(findings()).contains(ending + " expires at").doesNotContain(lasting);
-            Awaitility.await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> assertThat(
-                            root.get("/actuator/prometheus").text())
-                    .containsPattern("keptlog_attention\\{.*reason=\"credential_expires\"")
-                    .containsPattern("keptlog_expiry_seconds\\{kind=\"credential\"} -?\\d"));
+            Awaitility.await()
+                    .atMost(Duration.ofMinutes(1))
+                    .untilAsserted(
+                            () -> assertThat(root.get("/actuator/prometheus").text())
+                                    .containsPattern("keptlog_attention\\{.*reason=\"credential_expires\"")
+                                    .containsPattern("keptlog_expiry_seconds\\{kind=\"credential\"} -?\\d"));
         } finally {
-            Stream.of(ending, lasting).forEach(name -> root.delete("/personal-access-tokens/" + name)
-                    .expect(204));
+            Stream.of(ending, lasting)
+                    .forEach(name ->
+                            root.delete("/personal-access-tokens/" + name).expect(204));
         }
         assertThat(findings()).doesNotContain(ending);
     }

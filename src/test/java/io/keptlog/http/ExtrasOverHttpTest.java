@@ -23,24 +23,19 @@ class ExtrasOverHttpTest {
         String topic = root.newTopic(2);
         root.produce(topic, 0, "a");
         String[] line = request.split(" ", -1);
-        String path =
-                switch (line[1].charAt(0)) {
-                    case 'S' -> topic.substring(0, topic.indexOf("/topics"));
-                    case 'T' -> topic;
-                    case 'U' -> "/users/" + root.newUser("null");
-                    default -> "/";
-                };
+        String path = switch (line[1].charAt(0)) {
+            case 'S' -> topic.substring(0, topic.indexOf("/topics"));
+            case 'T' -> topic;
+            case 'U' -> "/users/" + root.newUser("null");
+            default -> "/";
+        };
         String[] extra = header.isEmpty() ? new String[] {"X-Other", "x"} : header.split(": ", -1);
         String json = body.equals("BATCH") ? Client.batch(0, "b") : body.replace('\'', '"');
         return root.send(line[0], path + line[1].substring(1), json, "Content-Type", Client.JSON, extra[0], extra[1]);
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             POST S/topics | {'name':'n','Options':{'durability':'persisted'}} | `` | 'options'
             POST S/topics | {'name':'n','partition_count':3} | `` | 'partitions_count'
             POST S/topics | {'name':'n','messageExpiry':5000000} | `` | 'message_expiry'
@@ -96,11 +91,7 @@ class ExtrasOverHttpTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             POST S/topics | {'name':'n','description':'x'} | `` | 'description'
             POST S/topics | {'name':'n','partitions':3,'partitions_count':3} | `` | 'partitions'
             POST S/topics | {'name':'n','Options':{'durability':'Replicated'}} | `` | 'Options'
@@ -132,11 +123,7 @@ class ExtrasOverHttpTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             POST S/topics | {'name':'n','replication_factor':1,'message_expiry':0} | ``
             PUT T | {'name':'n','replication_factor':null,'stream_id':1,'partitions_count':2} | ``
             POST T/messages | {'partitioning':{'kind':'balanced','size':2},'messages':[{'payload':'YQ=='},{'payload':'YQ==','size':9,'header':{'id':1},'key':'aw=='}]} | ``

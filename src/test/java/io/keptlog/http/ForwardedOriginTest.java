@@ -21,10 +21,7 @@ class ForwardedOriginTest {
     int port;
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             # Host           | Proto | X-Forwarded-Host   | Port  | origin
             log.example:8443 | https |                    |       | https://log.example:8443
             log.example:8080 | http  |                    |       | http://log.example:8080

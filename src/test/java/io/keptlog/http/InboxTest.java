@@ -220,8 +220,9 @@ class InboxTest extends EventsFixture {
                                 .mapToLong(event -> event.path("offset").asLong() + 1)
                                 .sum());
         post(path, "[{'id': 2, 'to': 'b'}, {'id': 3, 'to': 'a'}]").expect(200);
-        assertThat(read("").at("/events").valueStream().map(event -> event.at("/data/id")
-                        .asInt()))
+        assertThat(read("").at("/events")
+                        .valueStream()
+                        .map(event -> event.at("/data/id").asInt()))
                 .containsExactlyInAnyOrder(1, 2, 3);
     }
 
@@ -298,9 +299,10 @@ class InboxTest extends EventsFixture {
             for (int i = 0; i < ServerTest.REQUESTS_PER_USER + 1; i++) {
                 slow.add(new RawSocket(port).send(RawSocket.head("POST", greedy, "Content-Length: 100") + "\r\nslow "));
             }
-            Await.until("a refusal", Duration.ofSeconds(15), () -> listed().at("/0/last_refusal/code")
-                    .asString("")
-                    .equals("too_many_requests"));
+            Await.until(
+                    "a refusal",
+                    Duration.ofSeconds(15),
+                    () -> listed().at("/0/last_refusal/code").asString("").equals("too_many_requests"));
             post(other, "other").expect(201);
             send("", "", "creator").expect(201);
 
@@ -332,11 +334,7 @@ class InboxTest extends EventsFixture {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             {}                                                                  | name
             {'name': ''}                                                        | name
             {'name': '..'}                                                      | name

@@ -106,17 +106,18 @@ class LagTest {
         String names = "stream=\"" + root.get(Client.streamOf(topic)).text("/name") + "\",topic=\""
                 + root.get(topic).text("/name") + "\"} ";
         String ofGroup = "group=\"" + group.name() + "\"," + names;
-        await().atMost(SOON).untilAsserted(() -> assertThat(
-                        root.get("/actuator/prometheus").text().lines().filter(line -> line.contains(names)))
-                .contains(
-                        "keptlog_consumer_lag_messages{consumer=\"billing\",group=\"\"," + names + "4.0",
-                        "keptlog_consumer_lag_messages{consumer=\"\"," + ofGroup + "5.0",
-                        "keptlog_group_paused{" + ofGroup + "1.0",
-                        "keptlog_group_blocked_messages{" + ofGroup + "1.0",
-                        "keptlog_group_dead_messages{" + ofGroup + "1.0",
-                        "keptlog_group_failed_messages_total{" + ofGroup + "1.0",
-                        "keptlog_group_done_messages_total{" + ofGroup + "0.0",
-                        "keptlog_topic_messages{" + names + "5.0",
-                        "keptlog_topic_appended_messages_total{" + names + "5.0"));
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(
+                                root.get("/actuator/prometheus").text().lines().filter(line -> line.contains(names)))
+                        .contains(
+                                "keptlog_consumer_lag_messages{consumer=\"billing\",group=\"\"," + names + "4.0",
+                                "keptlog_consumer_lag_messages{consumer=\"\"," + ofGroup + "5.0",
+                                "keptlog_group_paused{" + ofGroup + "1.0",
+                                "keptlog_group_blocked_messages{" + ofGroup + "1.0",
+                                "keptlog_group_dead_messages{" + ofGroup + "1.0",
+                                "keptlog_group_failed_messages_total{" + ofGroup + "1.0",
+                                "keptlog_group_done_messages_total{" + ofGroup + "0.0",
+                                "keptlog_topic_messages{" + names + "5.0",
+                                "keptlog_topic_appended_messages_total{" + names + "5.0"));
     }
 }

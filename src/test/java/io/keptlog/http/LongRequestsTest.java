@@ -109,8 +109,8 @@ class LongRequestsTest {
                 .expect(201);
         IntPredicate waitsForJob = offset -> {
             String id = root.get(group.path() + "/jobs/0/" + offset).text("/message_id");
-            return waits(() ->
-                    group.post("/jobs/lookup", "{'jobs': [{'id': '" + id + "'}]}").has("/jobs/0/offset", offset));
+            return waits(() -> group.post("/jobs/lookup", "{'jobs': [{'id': '" + id + "'}]}")
+                    .has("/jobs/0/offset", offset));
         };
 
         assertThat(waitsForJob.test(500)).isFalse();

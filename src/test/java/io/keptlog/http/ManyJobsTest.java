@@ -57,9 +57,10 @@ class ManyJobsTest {
 
     private static Map<Integer, JsonNode> byIndex(Reply reply) {
         var answers = new TreeMap<Integer, JsonNode>();
-        reply.expect(200).at("/jobs").forEach(job -> assertThat(
-                        answers.put(job.path("index").asInt(), job))
-                .isNull());
+        reply.expect(200)
+                .at("/jobs")
+                .forEach(job ->
+                        assertThat(answers.put(job.path("index").asInt(), job)).isNull());
         return answers;
     }
 
@@ -107,9 +108,10 @@ class ManyJobsTest {
                 .containsExactly(
                         "0 done", "1 404", "2 dead", "3 ready", "4 404", "5 404", "6 404", "7 404", "8 404", "9 dead")
                 .isEqualTo(states(brief));
-        Map.of(0, "1/0", 2, "0/0", 3, "0/1", 9, "0/0").forEach((index, place) -> assertThat(
-                        (Object) byIndex(full).get(index).asObject().without("index"))
-                .isEqualTo(root.get(group.path() + "/jobs/" + place).json()));
+        Map.of(0, "1/0", 2, "0/0", 3, "0/1", 9, "0/0")
+                .forEach((index, place) -> assertThat(
+                                (Object) byIndex(full).get(index).asObject().without("index"))
+                        .isEqualTo(root.get(group.path() + "/jobs/" + place).json()));
         assertThat(full.text()).contains("a stack", "second", "\"ended\"");
         assertThat(brief.text())
                 .contains("\"result\":[7]", "\"task\":\"ocr\"", "\"reason\":\"bad\"")
@@ -131,10 +133,12 @@ class ManyJobsTest {
                     .mapToObj(i -> "{'id': " + all.get(4_999 - i * every).path("message_id") + "}")
                     .toArray(String[]::new);
             Map<Integer, JsonNode> found = byIndex(group.post("/jobs/lookup", body("", ids)));
-            assertThat(found).hasSize(ids.length).allSatisfy((i, job) -> assertThat(
-                            2_500 * job.path("partition_id").asInt()
-                                    + job.path("offset").asInt())
-                    .isEqualTo(4_999 - i * every));
+            assertThat(found)
+                    .hasSize(ids.length)
+                    .allSatisfy((i, job) -> assertThat(
+                                    2_500 * job.path("partition_id").asInt()
+                                            + job.path("offset").asInt())
+                            .isEqualTo(4_999 - i * every));
         }
     }
 

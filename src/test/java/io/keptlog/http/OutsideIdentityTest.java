@@ -123,8 +123,10 @@ class OutsideIdentityTest {
     }
 
     private void awaitAudited(String... parts) {
-        Await.until("the audit log has " + List.of(parts), Duration.ofSeconds(30), () -> audited().stream()
-                .anyMatch(line -> Stream.of(parts).allMatch(line::contains)));
+        Await.until(
+                "the audit log has " + List.of(parts),
+                Duration.ofSeconds(30),
+                () -> audited().stream().anyMatch(line -> Stream.of(parts).allMatch(line::contains)));
     }
 
     private static String identities(String sub) {
@@ -262,9 +264,10 @@ class OutsideIdentityTest {
             create(Client.freshName("heir"), WORKER, subject);
             replace(root, user, "[]").expect(204);
 
-            Await.until("the stream is refused", Duration.ofSeconds(30), () -> events.next()
-                    .data()
-                    .contains("unauthenticated"));
+            Await.until(
+                    "the stream is refused",
+                    Duration.ofSeconds(30),
+                    () -> events.next().data().contains("unauthenticated"));
         }
     }
 

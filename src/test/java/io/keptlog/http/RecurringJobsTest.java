@@ -34,8 +34,9 @@ class RecurringJobsTest {
 
         root.put(topic + "/schedules/daily", "{'every': '1s', 'payload': 'soon'}")
                 .expect(200);
-        Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> root.get(topic + "/schedules/daily")
-                .has("/last_job/states/reporting", "ready"));
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(60))
+                .untilAsserted(() -> root.get(topic + "/schedules/daily").has("/last_job/states/reporting", "ready"));
         root.delete(topic + "/schedules/daily").expect(204);
     }
 }

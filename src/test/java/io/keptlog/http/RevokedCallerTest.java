@@ -64,8 +64,7 @@ class RevokedCallerTest {
     private static final int EVENTS_BEFORE_THE_END_MAX = 100;
 
     /** These routes wait for their body and for the store, and for nothing else. The edge checks the caller of a slow body. */
-    private static final String WITHOUT_A_WAIT =
-            """
+    private static final String WITHOUT_A_WAIT = """
             acknowledgeClaim cancelMoveTask changeIdentities changePassword changePermissions checkDecommission
             clearLostJobs createAccessKey createInbox createPartitions createPersonalAccessToken createReadLink
             createSnsTopic createStream createTopic createUser createUserAccessKey createUserToken deleteAccessKey
@@ -95,8 +94,7 @@ class RevokedCallerTest {
             """;
 
     /** With very large input, these routes run the same long computation as a list of groups or a Publish. */
-    private static final String WITH_THE_WAIT_OF_ANOTHER =
-            """
+    private static final String WITH_THE_WAIT_OF_ANOTHER = """
             applyDefinitions createConsumerGroup getConsumerGroup listAllConsumerGroups sns:PUBLISH_BATCH
             declareGroup updateConsumerGroup
             """;
@@ -214,8 +212,9 @@ class RevokedCallerTest {
                 .filter(route ->
                         List.of("resetConsumerGroup", "storeConsumerOffset").contains(route.name));
         return Stream.concat(
-                ROUTES.stream().flatMap(route -> Stream.of(Loss.SECRET, Loss.PERMISSION)
-                        .map(loss -> Arguments.of(route, loss))),
+                ROUTES.stream()
+                        .flatMap(route ->
+                                Stream.of(Loss.SECRET, Loss.PERMISSION).map(loss -> Arguments.of(route, loss))),
                 movesOfAGroup.map(route -> Arguments.of(route, Loss.MANAGEMENT)));
     }
 
@@ -308,9 +307,10 @@ class RevokedCallerTest {
 
     private void receiveAwaitsJob() {
         SqsClient sqs = sqs();
-        revokedWhileAsleep(() -> sqs.on("jobs", "ReceiveMessage", "'WaitTimeSeconds': 20"), () -> root.send(
-                                "POST", stream + "/topics/jobs/events", "secret")
-                        .expect(201))
+        revokedWhileAsleep(
+                        () -> sqs.on("jobs", "ReceiveMessage", "'WaitTimeSeconds': 20"),
+                        () -> root.send("POST", stream + "/topics/jobs/events", "secret")
+                                .expect(201))
                 .expect(403);
     }
 

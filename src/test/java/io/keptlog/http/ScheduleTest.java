@@ -238,11 +238,7 @@ class ScheduleTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             'every': 'PT15M'               |
             'every': '15Min'               |
             'every': '2 days', 'zone': 'utc' |
@@ -284,11 +280,7 @@ class ScheduleTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             {'payload': 'x'}                                              | either 'cron' or 'every'
             {'payload': 'x', 'cron': '@daily', 'every': '1h'}             | not both
             {'cron': '@daily'}                                            | needs a 'payload'

@@ -281,8 +281,7 @@ class SendEventsTest extends EventsFixture {
 
     @Test
     void whatWasReadCanBeSentAgain() {
-        String events =
-                """
+        String events = """
                 {'events': [{'id': '7', 'key': {'base64': '/w=='}, 'headers': {'a': {'base64': '/g=='}, 'b': 'ä'}, 'data': {'n': 1.10},
                              'other_headers': [{'name': 'b', 'value': '2'}, {'name': {'base64': '/Q=='}, 'value': ''}]},
                             {'key': '', 'content_type': 'text/csv', 'text': 'a,b'}, {'base64': '/w=='}, {'data': null}]}""";
@@ -301,11 +300,7 @@ class SendEventsTest extends EventsFixture {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             ?splitt=lines            |                      | a                                        | splitt
             ?token=x                 |                      | a                                        | token
             ?split=words             |                      | a                                        | split

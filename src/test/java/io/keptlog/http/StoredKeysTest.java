@@ -57,8 +57,9 @@ class StoredKeysTest {
 
         Reply polled = root.poll(topic, "kind=first");
         assertThat(polled.payloads()).containsExactly("a", "b", "a", "b", "c", "d", "", "e", "f");
-        assertThat(polled.at("/messages").valueStream().map(message -> message.path("key")
-                        .asString("none")))
+        assertThat(polled.at("/messages")
+                        .valueStream()
+                        .map(message -> message.path("key").asString("none")))
                 .containsExactly("/wA=", "/wA=", "/wA=", "/wA=", "azE=", "azI=", "azI=", "azI=", "none");
         polled.has("/messages/3/user_headers", "AQI=").has("/messages/4/header/user_headers_length", 0);
         assertThat(polled.at("/messages/4/user_headers")).isEmpty();

@@ -76,8 +76,9 @@ class EmptyStartTest {
             assertThat(node.store.all())
                     .singleElement()
                     .matches(log -> log.status().endOffset() > 0);
-            assertThat(node.reports.list()).singleElement().matches(report -> report.restore()
-                    .tookOver());
+            assertThat(node.reports.list())
+                    .singleElement()
+                    .matches(report -> report.restore().tookOver());
         }
     }
 
@@ -168,8 +169,10 @@ class EmptyStartTest {
         Files.move(nas, directory.resolve("away"));
 
         var started = CompletableFuture.runAsync(() -> start(OnEmpty.RESTORE), task -> new Thread(task).start());
-        Await.until("it says why it waits", Duration.ofMinutes(1), () -> output.getAll()
-                .contains("the server waits"));
+        Await.until(
+                "it says why it waits",
+                Duration.ofMinutes(1),
+                () -> output.getAll().contains("the server waits"));
         assertThat(started).isNotDone();
         assertThat(data).doesNotExist();
         Files.move(directory.resolve("away"), nas);

@@ -26,7 +26,7 @@ final class Attention {
         // Jobs are meant to wait for a rate that is still used up.
         waiting.keySet().removeIf(group -> group.rateSpanMillis() >= PATIENCE.toMillis());
         // A message that is dated ahead ages from the first look, which the gauges take unless the seed turns them off.
-        Set<Group> unused = reported(model);
+        Set<Group> _ = reported(model);
         model.idle(PATIENCE);
         // So are the jobs of a key whose rate is still used up.
         waiting.values().forEach(ready -> ready.removeIf(job -> KeyLimits.mayBeAtItsRate(job, PATIENCE.toMillis())));

@@ -28,7 +28,7 @@ final class Checks {
         Group group = dice.pick(model.groups());
         count(group);
         if (group.topic.messages().anyMatch(message -> message.copy)) {
-            Set<Message> unused = group.topic.read();
+            Set<Message> _ = group.topic.read();
         }
         if (model.swarm.has("ready", 1) && !model.isTroubled()) {
             Set<Job> listed = group.listAll();
@@ -37,7 +37,7 @@ final class Checks {
                     .toList();
             Rule.NOTHING_VANISHES.require(missing.isEmpty(), "%s are in no list of jobs", missing);
         } else {
-            Map<Job, JsonNode> unused = group.list("");
+            Map<Job, JsonNode> _ = group.list("");
         }
         Batches.requireNoneWaitsInVain(group);
         States.check(group, dice);

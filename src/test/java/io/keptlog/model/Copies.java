@@ -151,9 +151,10 @@ final class Copies {
             mayDieAgain = true;
             if (phase == Phase.ALIVE) {
                 // The retry may be undone.
-                expected.keySet().forEach(copy -> copy.jobs()
-                        .filter(other -> other.sources.contains(job))
-                        .forEach(letter -> places.add(new Place(copy, letter))));
+                expected.keySet()
+                        .forEach(copy -> copy.jobs()
+                                .filter(other -> other.sources.contains(job))
+                                .forEach(letter -> places.add(new Place(copy, letter))));
             }
         }
         mayMove();

@@ -386,11 +386,13 @@ class DeadLetterHistoriesTest extends WrittenHistory {
         chain.subList(0, 2).forEach(this::failAll);
         assertThat(work(chain.getLast())).hasSize(1);
 
-        whileUnreadable(chain.getLast().topic.identify(job.payload), () -> assertThat(model.api
-                        .http("POST", source.path + "/jobs/retry", Map.of("state", "dead"))
-                        .once(503)
-                        .status())
-                .isEqualTo(503));
+        whileUnreadable(
+                chain.getLast().topic.identify(job.payload),
+                () -> assertThat(model.api
+                                .http("POST", source.path + "/jobs/retry", Map.of("state", "dead"))
+                                .once(503)
+                                .status())
+                        .isEqualTo(503));
         assertThat(listed(source, "dead")).isEmpty();
     }
 

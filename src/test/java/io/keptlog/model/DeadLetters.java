@@ -70,12 +70,11 @@ final class DeadLetters {
                             .map(job -> job.message.offset)
                             .orElse(0L));
         }
-        Group destination =
-                switch (dice.below(5)) {
-                    case 0 -> source;
-                    case 1 -> dice.pick(model.queues().filter(one -> one.topic != queue.topic));
-                    default -> null;
-                };
+        Group destination = switch (dice.below(5)) {
+            case 0 -> source;
+            case 1 -> dice.pick(model.queues().filter(one -> one.topic != queue.topic));
+            default -> null;
+        };
         boolean slowly = dice.oneIn(2);
         var task = new AtomicReference<MoveTask>();
         Runnable start = () -> task.set(MoveTask.start(queue, destination, slowly));
@@ -94,7 +93,7 @@ final class DeadLetters {
                 model.trace.note("nothing to do");
             }
         }
-        String unused = task.get().finish();
+        String _ = task.get().finish();
     }
 
     private static void actBeside(MoveTask task, Group group, Dice dice) {

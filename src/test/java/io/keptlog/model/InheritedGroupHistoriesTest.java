@@ -23,7 +23,7 @@ class InheritedGroupHistoriesTest extends WrittenHistory {
                 .orElseThrow();
         Message first = send(topic);
         Message second = send(topic);
-        Set<Message> unused = topic.read();
+        Set<Message> _ = topic.read();
 
         assertThat(Resets.storeOffset(bare, first)).isTrue();
         Definitions.declare(bare, Map.of());

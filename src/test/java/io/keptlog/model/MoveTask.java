@@ -26,7 +26,8 @@ final class MoveTask {
      * @param target null if it has nowhere to go
      * @param source the job that it ends or retries, if that is certain
      */
-    private record Move(Job letter, @Nullable Job target, @Nullable Job source, int appends) {
+    private record Move(
+            Job letter, @Nullable Job target, @Nullable Job source, int appends) {
         int doubts() {
             return letter.doubts + (target == null ? 0 : target.doubts + target.deliveries);
         }

@@ -42,9 +42,12 @@ final class Options {
             new Option("backoff", true, seconds(3_600, "s")),
             new Option("backoff_max", true, of("1d", "2d")),
             new Option("max_deliveries", true, of("1", "2", "5")),
-            new Option("dead_letter_topic", true, (model, dice, topic) -> dice.find(model.topicsBefore(topic))
-                    .map(target -> target.name)
-                    .orElse(null)),
+            new Option(
+                    "dead_letter_topic",
+                    true,
+                    (model, dice, topic) -> dice.find(model.topicsBefore(topic))
+                            .map(target -> target.name)
+                            .orElse(null)),
             new Option("on_dead_letter", true, of("block", "block", "skip")),
             new Option("delay", true, seconds(Swarm.LONGEST_SECONDS, "s")),
             new Option("paused", true, of("false", "false", "false", "true")),

@@ -178,7 +178,7 @@ final class Resets {
     static void storeOffset(Model model, Dice dice) {
         Group group = dice.pick(model.groups());
         Message last = dice.pick(group.topic.read().stream().filter(message -> message.synced && !message.copy));
-        boolean unused = storeOffset(group, last);
+        boolean _ = storeOffset(group, last);
     }
 
     /** Returns whether the group has taken the offset. */

@@ -16,12 +16,13 @@ class TimeHistoriesTest extends WrittenHistory {
     void aSchedulesJobThatARestartHasDelayedExpiresFromItsTime() {
         Topic topic = topic("t0");
         Group group = group(topic, "g0", "max_deliveries", "1");
-        Map.of("brief", "5s", "patient", "5m").forEach((name, expires) -> model.api
-                .http(
-                        "PUT",
-                        topic.path + "/schedules/" + name,
-                        Map.of("every", "1h", "expires", expires, "payload", name))
-                .insist());
+        Map.of("brief", "5s", "patient", "5m")
+                .forEach((name, expires) -> model.api
+                        .http(
+                                "PUT",
+                                topic.path + "/schedules/" + name,
+                                Map.of("every", "1h", "expires", expires, "payload", name))
+                        .insist());
         long hour = Duration.ofHours(1).toMillis();
 
         model.node().end(Server.Ending.STOP);

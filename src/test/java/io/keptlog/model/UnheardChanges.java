@@ -97,24 +97,21 @@ final class UnheardChanges {
             // A crash has taken a reply.
             throw new Dice.NoChoice();
         }
-        String login =
-                switch (kind) {
-                    case TOKEN -> "Bearer " + token.path("token").asString();
-                    case SESSION -> "Bearer " + logIn(model, user);
-                    default -> Client.basic(user, Client.PASSWORD);
-                };
+        String login = switch (kind) {
+            case TOKEN -> "Bearer " + token.path("token").asString();
+            case SESSION -> "Bearer " + logIn(model, user);
+            default -> Client.basic(user, Client.PASSWORD);
+        };
         model.server.changeUnheard(() -> {
-            var call =
-                    switch (kind) {
-                        case TOKEN -> model.api.http("DELETE", path + "/personal-access-tokens/laptop", "");
-                        case ACCESS_KEY -> model.api.http("DELETE", path + "/access-keys/web", "");
-                        case SESSION ->
-                            model.api.http("POST", path + "/password/reset", Map.of("new_password", "another word"));
-                        case PERMISSIONS ->
-                            model.api.http(
-                                    "PUT", path + "/permissions", Map.of("permissions", Map.of("global", Map.of())));
-                        case USER -> model.api.http("DELETE", path, "");
-                    };
+            var call = switch (kind) {
+                case TOKEN -> model.api.http("DELETE", path + "/personal-access-tokens/laptop", "");
+                case ACCESS_KEY -> model.api.http("DELETE", path + "/access-keys/web", "");
+                case SESSION ->
+                    model.api.http("POST", path + "/password/reset", Map.of("new_password", "another word"));
+                case PERMISSIONS ->
+                    model.api.http("PUT", path + "/permissions", Map.of("permissions", Map.of("global", Map.of())));
+                case USER -> model.api.http("DELETE", path, "");
+            };
             call.insist();
         });
         model.users.remove(user);

@@ -23,15 +23,14 @@ final class Waits {
         long offset = shown.path("offset").asLong();
         if (shown.has("waits_for")) {
             String cause = shown.path("waits_for").asString();
-            boolean fitsTheJob =
-                    switch (cause) {
-                        case "put_off" -> shown.path("delivery_count").asInt() == 0;
-                        case "backoff" -> shown.path("delivery_count").asInt() > 0;
-                        case "batch" -> !job.message.batch.isEmpty();
-                        case "earlier_job" -> shown.path("waits_behind").asLong(offset) != offset;
-                        case "key_limit" -> job.message.key != null;
-                        default -> true;
-                    };
+            boolean fitsTheJob = switch (cause) {
+                case "put_off" -> shown.path("delivery_count").asInt() == 0;
+                case "backoff" -> shown.path("delivery_count").asInt() > 0;
+                case "batch" -> !job.message.batch.isEmpty();
+                case "earlier_job" -> shown.path("waits_behind").asLong(offset) != offset;
+                case "key_limit" -> job.message.key != null;
+                default -> true;
+            };
             Set<String> allowed =
                     CAUSES_BY_STATE.getOrDefault(shown.path("state").asString(), Set.of());
             Rule.STATE_IS_NO_GUESS.require(

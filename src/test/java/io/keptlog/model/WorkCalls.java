@@ -20,7 +20,11 @@ final class WorkCalls {
     private WorkCalls() {}
 
     /** @param result null unless the job is done with a result */
-    private record Outcome(Claim claim, int index, Map<String, Object> members, @Nullable String result) {
+    private record Outcome(
+            Claim claim,
+            int index,
+            Map<String, Object> members,
+            @Nullable String result) {
         Job job() {
             return claim.jobs().get(index);
         }

@@ -60,7 +60,7 @@ final class Workers {
         if (claim != null) {
             model.idle(Duration.ofMillis(1_000 + dice.below(1_500)));
             if (dice.oneIn(2)) {
-                var unused = group.list("&state=dead");
+                var _ = group.list("&state=dead");
             }
             claim.acknowledge();
         }
@@ -82,7 +82,7 @@ final class Workers {
         Group group = dice.pick(model.groups().filter(any -> model.swarm.simulated()));
         int crashes = model.crashes;
         model.api.hangsUp = true;
-        var unused = next(group, dice);
+        var _ = next(group, dice);
         model.api.hangsUp = false;
         if (model.crashes > crashes) {
             group.jobs().forEach(Job::mayBeDelivered);

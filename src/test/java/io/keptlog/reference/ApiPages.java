@@ -29,9 +29,7 @@ final class ApiPages {
     private ApiPages() {}
 
     static Page errors() {
-        Page page = new Page("Errors")
-                .paragraph(
-                        """
+        Page page = new Page("Errors").paragraph("""
                 Every error of the HTTP API is a JSON object with four members, and some errors add more. Programs should look at `code`, which
                 never changes. `reason` is for people and includes the offending values. `field` names the member, parameter or header at fault,
                 or is null. `id` is Apache Iggy's number for the error, or else the HTTP status.
@@ -39,8 +37,7 @@ final class ApiPages {
                 A 429 or 503 with the header `Retry-After` has changed nothing, and can be repeated after that time. An error of a request that is
                 stored in several batches lists what was stored before it, in `confirmations` or `stored_lines`. On `…/messages/deferred`, errors
                 that are worth a retry have the ids that Iggy's clients retry: 58 or 90 with status 503, and 90 with 429.
-                """)
-                .table("code", "status", "id", "meaning");
+                """).table("code", "status", "id", "meaning");
         Stream.of(ErrorCode.values())
                 .sorted(Comparator.comparing(ErrorCode::code))
                 .forEach(error -> page.row(
@@ -52,24 +49,18 @@ final class ApiPages {
     }
 
     static Page warnings() {
-        Page page = new Page("Warnings")
-                .paragraph(
-                        """
+        Page page = new Page("Warnings").paragraph("""
                 A request that succeeds, but perhaps not as its sender expects, gets a warning. Each is a header of its own, at most eight in a
                 reply: `Keptlog-Warning: ignored; reason="The member 'description' has no effect here."`. Commands print each warning once on
                 standard error, and keep their exit code.
-                """)
-                .table("code", "meaning");
+                """).table("code", "meaning");
         Stream.of(Warning.values())
                 .sorted(Comparator.comparing(Warning::code))
                 .forEach(warning -> page.row(code(warning.code()), warning.description()));
-        page.heading(2, "Quorums of a stream")
-                .paragraph(
-                        """
+        page.heading(2, "Quorums of a stream").paragraph("""
                 These warn of a stream's ensemble size (E), write quorum (Qw) and ack quorum (Qa). The header has only the code, and the stream's
                 member `warnings` has the text.
-                """)
-                .table("code", "meaning");
+                """).table("code", "meaning");
         Stream.of(QuorumPolicy.Warning.values()).forEach(warning -> page.row(code(warning.code()), warning.text()));
         return page;
     }
@@ -93,16 +84,17 @@ final class ApiPages {
                         }
                     }
                     for (JsonNode reply : operation.path("responses")) {
-                        reply.path("headers").propertyNames().forEach(name -> ofReplies
-                                .computeIfAbsent(name, absent -> new ArrayList<>())
-                                .add(route));
+                        reply.path("headers")
+                                .propertyNames()
+                                .forEach(name -> ofReplies
+                                        .computeIfAbsent(name, absent -> new ArrayList<>())
+                                        .add(route));
                     }
                 }));
         Page page = new Page("Headers")
                 .paragraph("The headers of the HTTP API, beyond those that every HTTP client knows.")
                 .heading(2, "Requests")
-                .paragraph(
-                        """
+                .paragraph("""
                 Besides these, any request can have an `X-Request-Id`. `POST …/events` stores `traceparent`, `tracestate` and `ce-*` with the
                 events, and `Keptlog-Header-NAME` as their header `name`.
                 """)

@@ -23,14 +23,11 @@ final class CommandsPage {
 
     static Page write() {
         CommandLine all = ReflectionTestUtils.invokeMethod(Commands.class, "commands");
-        Page page = new Page("Commands")
-                .paragraph(
-                        """
+        Page page = new Page("Commands").paragraph("""
                 Without a command, or with [settings](settings.md) alone, `keptlog` starts the server. `keptlog COMMAND --help` prints what this
                 page says about a command. Times and sizes take the [units of options](options.md#units), as in `--retry-for 1.5m`. A plain
                 number is seconds or bytes, except in `--from`, where it is an offset. `backup --keep` and the options of topics and groups need a unit.
-                """)
-                .table("command", "does");
+                """).table("command", "does");
         for (CommandSpec command : below(all.getCommandSpec())) {
             String anchor = command.qualifiedName("-").toLowerCase(Locale.ROOT);
             String summary = text(command.usageMessage().description()).replaceFirst("(?s)(?<=\\.)\\s.*", "");

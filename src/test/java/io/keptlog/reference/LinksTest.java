@@ -72,9 +72,7 @@ class LinksTest {
 
     @Test
     void whatIsBrokenIsFound(@TempDir Path directory) throws IOException {
-        Path page = Files.writeString(
-                directory.resolve("a.md"),
-                """
+        Path page = Files.writeString(directory.resolve("a.md"), """
                 # E, Qw and `Qa`
                 ## Again
                 ## Again
@@ -84,9 +82,7 @@ class LinksTest {
         assertThat(brokenLinks(page))
                 .map(line -> line.replaceFirst(".*: ", ""))
                 .containsExactly("#again-2", "b.md", "c.svg");
-        Path source = Files.writeString(
-                directory.resolve("A.java"),
-                """
+        Path source = Files.writeString(directory.resolve("A.java"), """
                 "(docs/reference/options.md, Units) docs/reference/options.md#units docs/none.md (docs/reference/options.md,"
                     + " Nothing) docs/reference/options.md (Other) docs/adr/9999"
                 """);

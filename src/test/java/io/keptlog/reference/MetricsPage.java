@@ -47,18 +47,14 @@ final class MetricsPage {
     private MetricsPage() {}
 
     static Page write() throws ClassNotFoundException {
-        Page page = new Page("Metrics")
-                .paragraph(
-                        """
+        Page page = new Page("Metrics").paragraph("""
                 `/actuator/prometheus` shows these to users who can read servers, even before their first event. It also has the metrics of Spring
                 (`http_server_requests_seconds`, by path pattern and status; `http_server_requests_active_seconds`, without sends and reads), of
                 Tomcat and of the JVM. The number of series is limited. Only those of topics and consumers have names that clients chose as
                 labels; those of a cluster contain the addresses of bookies.
                 """);
         table(page.heading(2, "Every server"), scrape(MetricsPage::ofServer));
-        page.heading(2, "Topics and consumers")
-                .paragraph(
-                        """
+        page.heading(2, "Topics and consumers").paragraph("""
                 These are counted every 5 s and appear with their topic, group or consumer. Their labels are names, and either `group` or
                 `consumer` is empty. They cover the 1,000 largest topics and 1,000 groups and consumers: the topics take turns, each first with its
                 groups that claim and then with whoever is furthest behind. In a cluster, each broker counts the partitions that it owns, so take
@@ -80,17 +76,13 @@ final class MetricsPage {
                 .paragraph(
                         "A server has these only if it has an archive. Each broker reports the values of the whole cluster.");
         table(page, scrape(registry -> ArchiveMeters.watch(registry, () -> Samples.of(ArchiveStatus.class))));
-        page.heading(2, "A standby")
-                .paragraph(
-                        """
+        page.heading(2, "A standby").paragraph("""
                 A standby serves these at `/metrics` of the address in `--metrics`, without a login. Add it to Prometheus as a target, and alert
                 on its `up` too.
                 """);
         Class<?> standby = Class.forName("io.keptlog.cli.archive.StandbyMetrics");
         table(page, ReflectionTestUtils.invokeMethod(standby, "text", Samples.of(Standby.Status.class)));
-        page.heading(2, "A cluster")
-                .paragraph(
-                        """
+        page.heading(2, "A cluster").paragraph("""
                 Values about bookies are a few seconds old, because a scrape does not contact any bookie. Unknown values are `NaN`. The label
                 `stream` is an id, and the gauges cover the 1,000 streams in the worst state.
 
@@ -105,13 +97,13 @@ final class MetricsPage {
     private static void ofServer(PrometheusMeterRegistry registry) {
         AtRisk atRisk = Samples.of(AtRisk.class);
         new ServiceMeters(registry).liveReaders(() -> 0);
-        var unusedLog = new LogMeters(registry);
-        var unusedStalls = new StallMeters(registry, List::of);
+        var _ = new LogMeters(registry);
+        var _ = new StallMeters(registry, List::of);
         var store = new StoreMeters(registry);
         store.watch(() -> atRisk, () -> 0, () -> 0);
         store.watchRecovery(() -> 0, () -> 0, () -> 0);
         new AtRiskGauges(registry).show(List.of(new AtRiskGauges.Source(Samples.of(PartitionRef.class), () -> atRisk)));
-        var unused = new IdempotencyMeters(registry, () -> 0, () -> 0, () -> 0, OptionalLong::empty);
+        var _ = new IdempotencyMeters(registry, () -> 0, () -> 0, () -> 0, OptionalLong::empty);
         new UsageMeters(registry).showDisk(0, 0);
         ExpiryGauge.watch(registry, "certificate", Optional::empty);
     }

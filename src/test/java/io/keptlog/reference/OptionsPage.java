@@ -23,18 +23,14 @@ final class OptionsPage {
     private OptionsPage() {}
 
     static Page write() {
-        Page page = new Page("Options of streams, topics and groups")
-                .paragraph(
-                        """
+        Page page = new Page("Options of streams, topics and groups").paragraph("""
                 Give options in the member `options` when you create a stream, a topic or a group, or on the command line with
                 `--option KEY=VALUE`. `GET /options/topic` and `GET /options/stream` list those that your server has.
                 """);
         topics(page);
         groups(page);
         streams(page);
-        return page.heading(2, "Units")
-                .paragraph(
-                        """
+        return page.heading(2, "Units").paragraph("""
                 | kind | forms |
                 |---|---|
                 | duration | `500ms`, `1.5h`, `1h 30min`, `7 days`, or ISO 8601 such as `PT1H` and `P7D`. The units are `us`, `ms`, `s`, `m`, `h`, `d`, `w`, `month` (a twelfth of a year) and `y` (365.25 days). `M` is refused, because it could mean minutes or months. Only 0 needs no unit. As in Iggy, the API reads a plain `message_expiry` as microseconds |
@@ -43,13 +39,10 @@ final class OptionsPage {
     }
 
     private static void topics(Page page) {
-        page.heading(2, "Topics")
-                .paragraph(
-                        """
+        page.heading(2, "Topics").paragraph("""
                 A `PUT` of the topic changes the options that can be changed, and `{"reset": ["max_topic_size"]}` returns one to its default.
                 An update that contains any other option is refused and changes nothing.
-                """)
-                .table("option", "default", "values", "can be changed", "meaning");
+                """).table("option", "default", "values", "can be changed", "meaning");
         for (OptionValue value : OptionValue.of(TopicOptions.DEFAULT, 1)) {
             TopicOption option = TopicOption.valueOf(value.key().toUpperCase(Locale.ROOT));
             String rule = (String) getField(option, "rule");
@@ -82,13 +75,10 @@ final class OptionsPage {
     }
 
     private static void groups(Page page) {
-        page.heading(2, "Groups")
-                .paragraph(
-                        """
+        page.heading(2, "Groups").paragraph("""
                 A `PUT` of the group with `{"options": {…}}` changes them, and `null` returns one to its default. Setting an option needs
                 `manage_topic`. So does resetting or deleting a group that [protects its jobs](groups.md#where-a-group-starts), and storing the offset of a group with options.
-                """)
-                .table("option", "default", "meaning");
+                """).table("option", "default", "meaning");
         for (GroupOption option : GroupOption.values()) {
             String value = invokeMethod(option, "value", GroupOptions.DEFAULT, "");
             page.row(code(option.key()), value.isEmpty() ? "none" : code(value), Javadoc.of(option));
@@ -96,13 +86,10 @@ final class OptionsPage {
     }
 
     private static void streams(Page page) {
-        page.heading(2, "Streams")
-                .paragraph(
-                        """
+        page.heading(2, "Streams").paragraph("""
                 Only a cluster has these. All can be changed, and new quorums apply to each partition from its next ledger on. They must satisfy
                 `ensemble_size` ≥ `write_quorum` ≥ `ack_quorum` ≥ 1.
-                """)
-                .table("option", "default", "meaning");
+                """).table("option", "default", "meaning");
         for (OptionSpec option : ClusterStreamOptions.specs()) {
             String fallback = option.kind().equals("bool")
                     ? Boolean.toString(option.defaultValue()[0] != 0)

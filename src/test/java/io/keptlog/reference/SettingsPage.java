@@ -24,9 +24,7 @@ final class SettingsPage {
     private SettingsPage() {}
 
     static Page write() {
-        Page page = new Page("Settings")
-                .paragraph(
-                        """
+        Page page = new Page("Settings").paragraph("""
                 Keptlog runs without any setting. Give one on the command line (`--keptlog.flush-age=500ms`), in the environment
                 (`KEPTLOG_FLUSH_AGE=500ms`), or in `application.yaml` or `application.properties`; the first of these that has it wins. If a
                 `keptlog.` or `KEPTLOG_` setting does not exist or has an invalid value, the server says why in one line and does not start. An

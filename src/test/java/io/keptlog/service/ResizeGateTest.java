@@ -101,7 +101,7 @@ class ResizeGateTest {
 
     @Test
     void aLaterResizeTakesOverFromOneThatHasCrashed() {
-        List<TopicEntry> unused = server.resizes.newResize().holdSends(List.of(topic()));
+        List<TopicEntry> _ = server.resizes.newResize().holdSends(List.of(topic()));
         server.passes(Duration.ofMinutes(1));
 
         removeOne(() -> {});

@@ -23,8 +23,7 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 
 /** Readers of earlier formats keep what they could do. */
 class StoredPermissionsTest {
-    private static final String OF_080 =
-            """
+    private static final String OF_080 = """
             {"global":{"manageServers":false,"readServers":false,"manageUsers":false,"readUsers":false,\
             "manageStreams":false,"readStreams":%s,"manageTopics":false,"readTopics":false,"pollMessages":false,\
             "sendMessages":false},"streams":{"1":{"manageStream":false,"readStream":true,"manageTopics":false,\

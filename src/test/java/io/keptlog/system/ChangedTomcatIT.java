@@ -46,9 +46,10 @@ class ChangedTomcatIT {
             Client client = server.client();
             String topic = client.newTopic(1);
             var poll = CompletableFuture.supplyAsync(() -> client.poll(topic, "wait=60s"), Thread::startVirtualThread);
-            Await.until("the poll waits", Duration.ofMinutes(1), () -> client.get("/actuator/prometheus")
-                    .text()
-                    .contains("keptlog_live_readers 1"));
+            Await.until(
+                    "the poll waits",
+                    Duration.ofMinutes(1),
+                    () -> client.get("/actuator/prometheus").text().contains("keptlog_live_readers 1"));
             client.produce(topic, 0, "served");
 
             assertThat(poll.join().payloads()).containsExactly("served");

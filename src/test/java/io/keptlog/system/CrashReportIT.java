@@ -33,8 +33,9 @@ class CrashReportIT {
         }
         try (ServerProcess server = start(logs, "second.log")) {
             Await.until("a warning", Duration.ofMinutes(2), () -> server.log().contains("The Java runtime crashed"));
-            assertThat(logs.toFile().listFiles()).singleElement().satisfies(report -> assertThat(server.log())
-                    .contains("report=" + report + " frame=\"C "));
+            assertThat(logs.toFile().listFiles())
+                    .singleElement()
+                    .satisfies(report -> assertThat(server.log()).contains("report=" + report + " frame=\"C "));
         }
     }
 

@@ -78,9 +78,10 @@ class FrozenDiskIT {
                 assertThat(newcomer.readAll(other, 0)).containsExactly("never read before");
                 assertThat(newcomer.readAll(busy, 0)).containsExactly("before");
 
-                Await.until("the finding in the metrics", SOON, () -> newcomer.get("/actuator/prometheus")
-                        .text()
-                        .contains("reason=\"disk_stalled\""));
+                Await.until(
+                        "the finding in the metrics",
+                        SOON,
+                        () -> newcomer.get("/actuator/prometheus").text().contains("reason=\"disk_stalled\""));
                 assertThat(newcomer.get("/attention").expect(200).text()).contains("disk_stalled", "PosixFiles");
                 newcomer.get("/actuator/health").expect(503).has("/components/progress/status", "DOWN");
             } finally {
@@ -112,7 +113,8 @@ class FrozenDiskIT {
                 count + " replies",
                 SOON,
                 () -> requests.stream().filter(CompletableFuture::isDone).count() >= count);
-        requests.stream().filter(CompletableFuture::isDone).forEach(reply -> reply.join()
-                .expect(503));
+        requests.stream()
+                .filter(CompletableFuture::isDone)
+                .forEach(reply -> reply.join().expect(503));
     }
 }

@@ -25,8 +25,9 @@ class PackagedDocsIT {
     void theTarballHasEveryPageThatAMessageOrASettingsFilePointsTo() {
         Path home = Tarball.home();
         String pages = Shell.run("grep", "-rhoE", "docs/[a-z/-]+\\.md", "src/main", "src/packaging");
-        assertThat(pages.lines().distinct()).isNotEmpty().allSatisfy(page -> assertThat(home.resolve(page))
-                .isNotEmptyFile());
+        assertThat(pages.lines().distinct())
+                .isNotEmpty()
+                .allSatisfy(page -> assertThat(home.resolve(page)).isNotEmptyFile());
         assertThat(home.resolve("README.md")).isNotEmptyFile();
         assertThat(home.resolve("NOTICE")).isNotEmptyFile();
         assertThat(home.resolve("examples/orders.sh")).isExecutable();

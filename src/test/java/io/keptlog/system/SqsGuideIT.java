@@ -28,8 +28,7 @@ class SqsGuideIT {
     private static final Path MINIO = Path.of("target/s3/bin").toAbsolutePath();
     private static final Path PYTHON = Path.of("target/sqs/venv/bin").toAbsolutePath();
     private static final Pattern BLOCK = Pattern.compile("```(bash|python|text)\n(.*?)```", Pattern.DOTALL);
-    private static final String BEGINNING =
-            """
+    private static final String BEGINNING = """
             set -eu -o pipefail
             exec > output 2>&1
             shown() {
@@ -89,9 +88,10 @@ class SqsGuideIT {
                 case "bash" ->
                     script.append("from=$(($(wc -c < output) + 1))\n").append(text);
                 default ->
-                    text.lines().forEach(line -> script.append("shown '")
-                            .append(line.replace("...", ".*").replace("[", "\\["))
-                            .append("'\n"));
+                    text.lines()
+                            .forEach(line -> script.append("shown '")
+                                    .append(line.replace("...", ".*").replace("[", "\\["))
+                                    .append("'\n"));
             }
         }
         // Python then writes whole lines, as on a terminal. Without any buffer, another command's output can split a

@@ -28,8 +28,7 @@ class WorkCommandIT {
     private static final int JOBS = 60;
     private static final int KEYS = 4;
     /** Jobs from the offset in the file "gate" on wait, so that the test knows what is running when it kills. */
-    private static final String HANDLER =
-            """
+    private static final String HANDLER = """
             cd "$0"; env > environment.$$; mv environment.$$ environment; touch started.$KEPTLOG_OFFSET
             until [ "$KEPTLOG_OFFSET" -lt "$(cat gate)" ] 2> /dev/null; do [ -d "$0" ] && kill -0 $PPID || exit 1; sleep 0.05; done
             echo "$KEPTLOG_OFFSET" >> done.$KEPTLOG_KEY
@@ -88,8 +87,11 @@ class WorkCommandIT {
     /** Returns when the jobs before this one are done, and the next one of each key is running. */
     private void runUpTo(int job) throws IOException {
         Files.writeString(directory.resolve("gate"), Integer.toString(job));
-        Await.until("job " + job, PATIENCE, () -> IntStream.range(job, job + KEYS)
-                .allMatch(one -> Files.exists(directory.resolve("started." + one))));
+        Await.until(
+                "job " + job,
+                PATIENCE,
+                () -> IntStream.range(job, job + KEYS)
+                        .allMatch(one -> Files.exists(directory.resolve("started." + one))));
     }
 
     private ServerProcess worker(WorkGroup group, int port, String... options) throws IOException {

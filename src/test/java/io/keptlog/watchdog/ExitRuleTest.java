@@ -26,8 +26,9 @@ class ExitRuleTest {
 
     @Test
     void nodesExitOneAfterAnother() {
-        assertThat(IntStream.range(0, 3).map(turn -> roundOfExit(i -> found(Cause.BLOCKED, true, false), true, turn)
-                        .orElseThrow()))
+        assertThat(IntStream.range(0, 3)
+                        .map(turn -> roundOfExit(i -> found(Cause.BLOCKED, true, false), true, turn)
+                                .orElseThrow()))
                 .containsExactly(20, 30, 40);
     }
 

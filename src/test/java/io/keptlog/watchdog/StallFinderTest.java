@@ -104,8 +104,11 @@ class StallFinderTest {
         assertThat(stall.finding().text()).contains("waits for a lock of \"owner\"");
 
         released.countDown();
-        Await.until("no stall", SOON, () -> afterRounds(2 * StallFinder.STALLED_ROUNDS, true, "watched-loop")
-                .isEmpty());
+        Await.until(
+                "no stall",
+                SOON,
+                () -> afterRounds(2 * StallFinder.STALLED_ROUNDS, true, "watched-loop")
+                        .isEmpty());
     }
 
     @Test
@@ -125,7 +128,7 @@ class StallFinderTest {
             awaitStall("watched-loop", Cause.DISK, "FileOutputStream.open0");
             assertThat(finder.round(true).slow()).isTrue();
         } finally {
-            try (var unused = new RandomAccessFile(pipe, "rw")) {
+            try (var _ = new RandomAccessFile(pipe, "rw")) {
                 opening.get().close();
             }
         }
@@ -171,7 +174,7 @@ class StallFinderTest {
             task.start(Duration.ZERO);
             resting.start(Duration.ofHours(1));
             workers.execute(this::hang);
-            var unused = timers.schedule(this::hang, 0, TimeUnit.SECONDS);
+            var _ = timers.schedule(this::hang, 0, TimeUnit.SECONDS);
             for (String thread : List.of("watched-task", "watched-worker", "watched-timer")) {
                 Stall stall = awaitStall(thread, Cause.BLOCKED, "StallFinderTest.hang");
                 assertThat(stall.essential()).isFalse();

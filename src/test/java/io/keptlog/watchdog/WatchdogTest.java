@@ -53,8 +53,9 @@ class WatchdogTest {
             Thread.ofPlatform().start(() -> System.out.writeBytes(new byte[4 << 20]));
             switch (arguments[0]) {
                 case "loop" ->
-                    holding(FIRST, () -> loop.submit(() -> holding(FIRST, () -> {}))
-                            .awaitUninterruptibly());
+                    holding(
+                            FIRST,
+                            () -> loop.submit(() -> holding(FIRST, () -> {})).awaitUninterruptibly());
                 case "task" -> {
                     var both = new Phaser(2);
                     new PeriodicTask("deadlocked-task", Duration.ZERO, () -> cross(FIRST, both, SECOND))

@@ -332,10 +332,10 @@ public final class Committer implements Closeable {
         if (open == null || head == null) {
             return false;
         }
-        var unused = ArchiveMarker.read(store);
+        var _ = ArchiveMarker.read(store);
         boolean intact = true;
         try {
-            var unusedState = new Commits(store).state(head.header().number());
+            var _ = new Commits(store).state(head.header().number());
         } catch (DamagedArchiveException e) {
             intact = markDamaged(Commit.key(head.header().number()), e);
         }

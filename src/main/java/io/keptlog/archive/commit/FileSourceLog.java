@@ -65,7 +65,7 @@ record FileSourceLog(FileSource source, LogFiles files) implements SourceLog {
         }
         MemorySegment header = MemorySegment.ofArray(new byte[FrameHeader.HEADER_BYTES]);
         try (StoreFile file = open(segment)) {
-            int unused = file.read(header, log.lastFramePosition());
+            int _ = file.read(header, log.lastFramePosition());
         } catch (NoSuchFileException e) {
             throw new Source.SourceChangedException("A segment of partition " + log.ref() + " is gone.");
         }

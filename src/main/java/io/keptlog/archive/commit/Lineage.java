@@ -173,7 +173,7 @@ final class Lineage implements Closeable {
 
     /** Throws unless the store takes writes. The attempt changes no object. */
     void requireWritable() throws IOException {
-        var unused = CommitWriter.probe(store, marker);
+        var _ = CommitWriter.probe(store, marker);
     }
 
     boolean hasUnconfirmed() {
@@ -309,7 +309,7 @@ final class Lineage implements Closeable {
             }
             // Check that the stored commit is intact. If it is not, the bytes may have been corrupted in transit, which
             // does not prove that another writer exists.
-            var unused = Commit.decode(next, stored);
+            var _ = Commit.decode(next, stored);
             throw overtaken(next, id);
         }
         head = commit.state;

@@ -46,7 +46,7 @@ public record ArchiveMarker(String id) {
      */
     public static boolean init(ObjectStore store) throws IOException {
         if (store.get(KEY) != null) {
-            var unused = read(store);
+            var _ = read(store);
             return false;
         }
         List<String> found = new ArrayList<>();

@@ -50,7 +50,11 @@ public record ArchivedLog(
      * @param previous the checksum of the frame header before the segment's first frame. A cluster needs it to rebuild
      *     the segment's bytes. It is null if an earlier version archived the segment
      */
-    public record Segment(long baseOffset, long createdMicros, long endPosition, @Nullable Integer previous) {
+    public record Segment(
+            long baseOffset,
+            long createdMicros,
+            long endPosition,
+            @Nullable Integer previous) {
         @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
         static Segment read(Map<String, Long> json) {
             Long previous = json.get("previous");

@@ -18,7 +18,7 @@ final class StoredObjects {
         try {
             return store.get(key);
         } catch (ObjectStore.UnreadableObjectException first) {
-            var unused = ArchiveMarker.read(store);
+            var _ = ArchiveMarker.read(store);
         }
         try {
             return store.get(key);

@@ -138,7 +138,7 @@ final class ClusterTarget implements Target {
     @Override
     public void requireRoom(List<ArchivedLog> logs, Commits.State state, CatalogState catalog, boolean acceptLoss)
             throws IOException {
-        var unused = offsets(state.manifest());
+        var _ = offsets(state.manifest());
         transfer.requireFit(logs, state, catalog, acceptLoss);
     }
 

@@ -313,7 +313,7 @@ final class ClusterTransfer implements Transfer, ObjectFetcher.Receiver {
             for (Piece piece : pieces) {
                 ClusterLogRestorer log = copyOf(piece);
                 if (open.contains(log)) {
-                    byLog.computeIfAbsent(log, unused -> new ArrayList<>()).add(piece);
+                    byLog.computeIfAbsent(log, _ -> new ArrayList<>()).add(piece);
                 }
             }
             int ahead = ahead(byLog.keySet());

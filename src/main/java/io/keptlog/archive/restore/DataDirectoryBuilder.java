@@ -98,7 +98,7 @@ final class DataDirectoryBuilder {
 
     private void rechain(DataDirectory data, RecoveryReports reports, PartitionSpec spec) throws IOException {
         RepairPlan plan = RepairPlanner.plan(files, data.root(), spec, null, RepairPlan.Mode.KEEP_BEYOND);
-        String unused = new Repairer(files, data.root(), reports, clock).apply(plan);
+        String _ = new Repairer(files, data.root(), reports, clock).apply(plan);
         lostMessages += plan.lost().stream()
                 .mapToLong(lost -> lost.toOffset() - lost.fromOffset())
                 .sum();

@@ -29,7 +29,7 @@ public final class NewDirectory {
      * @throws IOException also if the location is not an archive, because its file system may not be mounted yet
      */
     public static boolean hasCommits(ObjectStore store) throws IOException {
-        var unused = ArchiveMarker.read(store);
+        var _ = ArchiveMarker.read(store);
         var found = new AtomicBoolean();
         store.list(Commit.PREFIX, key -> {
             found.set(key.matches(Commit.PREFIX + "[0-9]+"));

@@ -148,7 +148,7 @@ public final class Restore {
             Chosen resumed = resume(target, marker);
             if (resumed == null || !restore(target, resumed, true, true)) {
                 if (!restore(target, choose(target, marker), false, true)) {
-                    boolean unused = restore(target, choose(target, marker), false, false);
+                    boolean _ = restore(target, choose(target, marker), false, false);
                 }
             }
             return Objects.requireNonNull(target.finish(isOwn(marker)));

@@ -46,7 +46,11 @@ public final class Standby implements Closeable {
      * @param failure why its last round failed, or null
      */
     public record Status(
-            long commit, @Nullable Instant moment, Duration behind, long behindBytes, @Nullable String failure) {}
+            long commit,
+            @Nullable Instant moment,
+            Duration behind,
+            long behindBytes,
+            @Nullable String failure) {}
 
     private record Reached(long commit, @Nullable Instant moment, String hash, long nanos) {}
 

@@ -30,8 +30,12 @@ public sealed interface ArchiveUrl {
      * @param prefix empty, or ends with a slash
      * @param endpoint null for AWS
      */
-    record Bucket(String name, String prefix, @Nullable URI endpoint, @Nullable String region, boolean pathStyle)
-            implements ArchiveUrl {
+    record Bucket(
+            String name,
+            String prefix,
+            @Nullable URI endpoint,
+            @Nullable String region,
+            boolean pathStyle) implements ArchiveUrl {
         @Override
         public ObjectStore open() throws IOException {
             return S3Store.open(this);

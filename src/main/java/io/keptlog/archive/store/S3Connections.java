@@ -75,7 +75,7 @@ public final class S3Connections implements SdkHttpService {
             connection.setRequestProperty("Proxy-Authorization", route.authorization());
             return;
         }
-        connection.setAuthenticator(authenticators.computeIfAbsent(scheme, unused -> new Authenticator() {
+        connection.setAuthenticator(authenticators.computeIfAbsent(scheme, _ -> new Authenticator() {
             @Override
             protected @Nullable PasswordAuthentication getPasswordAuthentication() {
                 return getRequestorType() == RequestorType.PROXY

@@ -291,7 +291,7 @@ final class S3Store implements ObjectStore {
     }
 
     private void run(String what, TimedCalls.Action action) throws IOException {
-        boolean unused = call(what, action.asCall());
+        boolean _ = call(what, action.asCall());
     }
 
     private <T> T call(String what, TimedCalls.Call<T> call) throws IOException {

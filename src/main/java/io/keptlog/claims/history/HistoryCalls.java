@@ -81,15 +81,18 @@ public final class HistoryCalls {
         // Reading further also shows whether a job gives way or has expired.
         List<ClaimCall.FindJob> skippable =
                 jobs.stream().filter(HistoryCalls::isSkippable).toList();
-        boolean unused = readAhead.refresh(
+        boolean _ = readAhead.refresh(
                 Caller.READ_ONLY,
                 deadline,
                 machine -> machine.intake.nextOffset() <= lastGone
                         || (skippable.stream().anyMatch(job -> !machine.state().isFinished(job.offset()))
                                 && readAhead.mayReadAhead(machine)));
-        Step<List<Found>> step = executor.step(Caller.READ_ONLY, deadline, machine -> jobs.stream()
-                .map(job -> new Found(status(machine, job), ResultStore.Lookup.of(machine, job.offset())))
-                .toList());
+        Step<List<Found>> step = executor.step(
+                Caller.READ_ONLY,
+                deadline,
+                machine -> jobs.stream()
+                        .map(job -> new Found(status(machine, job), ResultStore.Lookup.of(machine, job.offset())))
+                        .toList());
         if (step.result().stream().anyMatch(found -> found.status.end() != null || found.status.isCancelled())) {
             executor.await(step, deadline);
         }
@@ -227,9 +230,10 @@ public final class HistoryCalls {
                     .toArray();
         };
         return executor.endWatch.await(
-                call.offsets(), call.waiter(), Deadline.inMillis(call.waitMillis()), () -> executor.step(
-                                Caller.READ_ONLY, deadline, ended)
-                        .result());
+                call.offsets(),
+                call.waiter(),
+                Deadline.inMillis(call.waitMillis()),
+                () -> executor.step(Caller.READ_ONLY, deadline, ended).result());
     }
 
     private static boolean isEndedOrDead(ClaimState state, long offset) {
@@ -239,7 +243,7 @@ public final class HistoryCalls {
 
     public EndedOffsets list(ClaimCall.ListEnded call, Deadline deadline) {
         // As for the counts, the group first finds its losses and what its dead letter queues have finished.
-        boolean unused = readAhead.refresh(Caller.READ_ONLY, deadline, readAhead::readsCarried);
+        boolean _ = readAhead.refresh(Caller.READ_ONLY, deadline, readAhead::readsCarried);
         Step<EndedOffsets> step = executor.step(Caller.READ_ONLY, deadline, machine -> list(machine.state(), call));
         if (step.result().offsets().length > 0) {
             executor.await(step, deadline);

@@ -193,9 +193,10 @@ public final class ResultStore {
     private void repair(ResultIndex damaged, Deadline deadline) {
         lock(deadline);
         try {
-            Step<ResultIndex> present = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
-                    .results
-                    .index());
+            Step<ResultIndex> present = executor.step(
+                    Caller.READ_ONLY,
+                    deadline,
+                    machine -> machine.state().results.index());
             if (!present.result().equals(damaged)) {
                 return;
             }
@@ -468,9 +469,10 @@ public final class ResultStore {
 
     /** Looks only among the jobs whose segments retention has deleted. */
     private <R> R searchLabels(R withoutLabels, Function<LabelSearch, R> search, Deadline deadline) {
-        ResultIndex index = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
-                        .results
-                        .index())
+        ResultIndex index = executor.step(
+                        Caller.READ_ONLY,
+                        deadline,
+                        machine -> machine.state().results.index())
                 .result();
         ResultLog log = index.hasLabels() ? findLog() : null;
         if (log == null) {
@@ -501,9 +503,10 @@ public final class ResultStore {
             }
             return damaged.untrusted();
         }
-        ResultIndex present = executor.step(Caller.READ_ONLY, deadline, machine -> machine.state()
-                        .results
-                        .index())
+        ResultIndex present = executor.step(
+                        Caller.READ_ONLY,
+                        deadline,
+                        machine -> machine.state().results.index())
                 .result();
         if (present.endOffset() < damaged.endOffset()) {
             throw KeptlogException.retryable(ErrorCode.TRANSIENT_NOT_ACCEPTED, "The group has just been reset.", 1);

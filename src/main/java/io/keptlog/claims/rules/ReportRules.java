@@ -208,16 +208,15 @@ public final class ReportRules {
     }
 
     private void refuse(long token, @Nullable Long offset, ErrorCode code) {
-        String reason =
-                switch (code) {
-                    case UNAUTHORIZED -> "This claim belongs to another user.";
-                    case INVALID_OFFSET -> "This job is not part of the claim.";
-                    case ACK_OUT_OF_ORDER -> "An earlier job of this job's key or partition is not done.";
-                    default ->
-                        offset == null
-                                ? "This claim has ended, for example because its lease ran out."
-                                : "This claim no longer holds the job, for example because its lease ran out.";
-                };
+        String reason = switch (code) {
+            case UNAUTHORIZED -> "This claim belongs to another user.";
+            case INVALID_OFFSET -> "This job is not part of the claim.";
+            case ACK_OUT_OF_ORDER -> "An earlier job of this job's key or partition is not done.";
+            default ->
+                offset == null
+                        ? "This claim has ended, for example because its lease ran out."
+                        : "This claim no longer holds the job, for example because its lease ran out.";
+        };
         refused.add(new Refusal(token, offset, code, reason));
     }
 }

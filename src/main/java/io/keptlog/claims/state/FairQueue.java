@@ -137,7 +137,7 @@ public final class FairQueue {
     }
 
     void add(long keyHash, long offset) {
-        Key key = keys.computeIfAbsent(keyHash, unused -> new Key());
+        Key key = keys.computeIfAbsent(keyHash, _ -> new Key());
         count(key, -1);
         key.offsets.add(offset);
         if (key.offsets.size() == 1) {

@@ -12,7 +12,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class JobEvents {
     /** @param run the delivery whose run time has ended, or null if there is none to measure */
-    public record Event(Kind kind, long offset, long dueMillis, @Nullable Mark run, String reason) {}
+    public record Event(
+            Kind kind,
+            long offset,
+            long dueMillis,
+            @Nullable Mark run,
+            String reason) {}
 
     private @Nullable List<Event> events;
 

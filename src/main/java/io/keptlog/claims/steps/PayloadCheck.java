@@ -203,7 +203,7 @@ final class PayloadCheck {
     @Nullable
     String damageIn(List<Job> jobs) {
         try {
-            List<Gap> unused = missing(jobs);
+            List<Gap> _ = missing(jobs);
             return null;
         } catch (KeptlogException e) {
             if (e.code() != ErrorCode.PARTITION_DAMAGED) {

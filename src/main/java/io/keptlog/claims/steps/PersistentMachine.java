@@ -239,11 +239,11 @@ public final class PersistentMachine {
      */
     boolean store(boolean alsoTheStart, Now now, Deadline deadline) {
         if (readOnly) {
-            List<Change> unused = machine.changes.take();
+            List<Change> _ = machine.changes.take();
             return true;
         }
         if (machine.changes.replacesRecords()) {
-            List<Change> unused = machine.changes.take();
+            List<Change> _ = machine.changes.take();
             return appendSnapshot(now, deadline);
         }
         boolean needed = machine.changes.mustBeStored(storedEnd)

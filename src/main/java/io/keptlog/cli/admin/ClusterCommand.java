@@ -115,9 +115,11 @@ public final class ClusterCommand {
     private static String text(JsonNode status) {
         var lines = new StringJoiner("\n");
         if (!status.path("nodes").isEmpty()) {
-            lines.add(NODES.text(status.path("nodes"), node -> Stream.of("name", "zookeeper", "bookie", "broker")
-                    .map(member -> safe(node.path(member)))
-                    .toList()));
+            lines.add(NODES.text(
+                    status.path("nodes"),
+                    node -> Stream.of("name", "zookeeper", "bookie", "broker")
+                            .map(member -> safe(node.path(member)))
+                            .toList()));
         }
         if (status.has("healing")) {
             lines.add(healing(status));

@@ -89,7 +89,7 @@ public final class ArchiveCommand {
 
         @Override
         int run(ObjectStore store) throws IOException {
-            var unused = ArchiveMarker.read(store);
+            var _ = ArchiveMarker.read(store);
             var commits = new Commits(store);
             Commits.Span span = commits.span();
             long count = span.newest() == 0 ? 0 : span.newest() - span.oldest() + 1;

@@ -95,7 +95,7 @@ public final class BackupCommand implements Callable<Integer> {
                 committer.commit();
             }
             if (keep != null) {
-                long unused = committer.clean(Throttle.NONE);
+                long _ = committer.clean(Throttle.NONE);
             }
             if (store.sharesDeviceWith(source.dataDir())) {
                 Output.warn("the archive is on the same device as the data directory, and would be lost with it.");

@@ -17,7 +17,11 @@ final class StandbyLoop {
 
     /** A line of JSON. */
     record Line(
-            long commit, @Nullable Instant moment, long behindSeconds, long behindBytes, @Nullable String failure) {}
+            long commit,
+            @Nullable Instant moment,
+            long behindSeconds,
+            long behindBytes,
+            @Nullable String failure) {}
 
     private final Standby standby;
     private final OutputOption output;

@@ -112,7 +112,7 @@ final class BenchLoad {
     }
 
     private void produce(String ack, byte[] body) throws IOException, InterruptedException {
-        Answer unused = client.send(
+        Answer _ = client.send(
                 "POST", topic + "/messages?ack=" + ack, Body.of(body), Map.of("Content-Type", "application/json"));
     }
 
@@ -132,7 +132,7 @@ final class BenchLoad {
                     case PRODUCE -> produce(plan.ack(), same);
                     case POLL -> {
                         long offset = (long) (round++ % FILLED_BATCHES) * plan.batch();
-                        Answer unused = poll(partition, offset, plan.batch());
+                        Answer _ = poll(partition, offset, plan.batch());
                     }
                     case END_TO_END ->
                         produce(plan.ack(), Message.body(partition, plan.batch(), plan.payloadBytes(), due));

@@ -135,7 +135,7 @@ final class DeviceFlow {
     /** Does nothing if the issuer offers no revocation. */
     void revoke(Login.Tokens tokens) throws IOException {
         if (client.revocationEndpoint() != null && tokens.refreshToken() != null) {
-            var unused = accepted(post(
+            var _ = accepted(post(
                     client.revocationEndpoint(),
                     Map.of("token", tokens.refreshToken(), "token_type_hint", "refresh_token")));
         }

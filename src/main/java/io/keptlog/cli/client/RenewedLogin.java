@@ -105,7 +105,7 @@ final class RenewedLogin implements Supplier<Credentials> {
 
     private void renew() {
         try {
-            Login unused = file.change(this::renewIn);
+            Login _ = file.change(this::renewIn);
             hasWarned = false;
         } catch (IOException | RuntimeException e) {
             if (!hasWarned) {

@@ -75,7 +75,7 @@ public final class ConsumeCommand extends ServerCommand {
             throw new Misuse("--batch must be between 1 and " + BATCH_MAX + ".");
         }
         if (!noStore) {
-            boolean unused = request(isRetry -> {
+            boolean _ = request(isRetry -> {
                 consumer.requireTakesOffsets(client, topic);
                 return true;
             });
@@ -161,7 +161,7 @@ public final class ConsumeCommand extends ServerCommand {
         if (shown > 0 && !noStore) {
             long offset =
                     reply.path("messages").get(shown - 1).at("/header/offset").asLong();
-            boolean unused = request(isRetry -> store(client, reader, offset));
+            boolean _ = request(isRetry -> store(client, reader, offset));
         }
         toStore.addAndGet(-shown);
         return shown > 0 || reader.next() != before;

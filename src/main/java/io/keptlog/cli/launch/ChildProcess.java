@@ -90,7 +90,7 @@ final class ChildProcess implements AutoCloseable {
 
     /** Prints a line on standard error when the process ends while this JVM is not shutting down. */
     void reportExit() {
-        var unused = process.onExit().thenRun(() -> {
+        var _ = process.onExit().thenRun(() -> {
             if (!Shutdown.hasBegun()) {
                 System.err.println(name + " (pid " + pid() + ") exited with code " + process.exitValue()
                         + " and is not restarted. See " + log);
@@ -109,7 +109,7 @@ final class ChildProcess implements AutoCloseable {
     /** Waits until the server in this process replies to a GET with status 200. */
     void awaitOk(String url) throws IOException, InterruptedException {
         URL target = URI.create(url).toURL();
-        String unused = await(() -> {
+        String _ = await(() -> {
             try {
                 HttpURLConnection connection = (HttpURLConnection) target.openConnection();
                 connection.setConnectTimeout(REPLY_MAX_MILLIS);

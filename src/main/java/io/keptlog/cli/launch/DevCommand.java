@@ -153,22 +153,20 @@ public final class DevCommand implements Callable<Integer> {
                 : server.declared().stream()
                         .map(key -> "The AWS key " + key.keyId() + " reaches the stream " + key.stream() + ".\n")
                         .collect(Collectors.joining());
-        System.out.print(
-                """
+        System.out.print("""
 
                 export AWS_ENDPOINT_URL=%1$s
                 export AWS_ACCESS_KEY_ID=%2$s AWS_SECRET_ACCESS_KEY=%3$s AWS_REGION=us-east-1 AWS_DEFAULT_REGION=us-east-1
                 export KEPTLOG_CLIENT_URL=%1$s KEPTLOG_CLIENT_USERNAME=%4$s KEPTLOG_CLIENT_PASSWORD=%4$s KEPTLOG_CLIENT_STREAM=%5$s
 
                 %6$sThe console is at %1$s. Anybody who reaches this server can use it.
-                """
-                        .formatted(
-                                url,
-                                server.exported().keyId(),
-                                DevelopmentMode.KEY,
-                                DevelopmentMode.ROOT,
-                                ShellWords.quoted(server.exported().stream()),
-                                keys));
+                """.formatted(
+                        url,
+                        server.exported().keyId(),
+                        DevelopmentMode.KEY,
+                        DevelopmentMode.ROOT,
+                        ShellWords.quoted(server.exported().stream()),
+                        keys));
         System.out.flush();
     }
 }

@@ -223,7 +223,7 @@ public final class DrillCommand implements Callable<Integer> {
             writers.shutdown();
             try {
                 // The writers run until the server is killed, unless it fails earlier.
-                boolean unused = writers.awaitTermination(length.toNanos(), TimeUnit.NANOSECONDS);
+                boolean _ = writers.awaitTermination(length.toNanos(), TimeUnit.NANOSECONDS);
             } finally {
                 server.kill();
                 stopped.set(true);

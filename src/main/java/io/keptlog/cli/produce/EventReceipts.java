@@ -74,7 +74,7 @@ final class EventReceipts {
     synchronized void expectAll(List<CompletableFuture<Receipt>> receipts, Supplier<String> place) throws IOException {
         for (CompletableFuture<Receipt> receipt : receipts) {
             open++;
-            var unused = receipt.whenComplete((stored, why) -> ended(stored, why, place));
+            var _ = receipt.whenComplete((stored, why) -> ended(stored, why, place));
         }
         throwIfFailed();
     }

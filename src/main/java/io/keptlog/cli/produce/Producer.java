@@ -54,8 +54,9 @@ final class Producer {
         }
         sequence.stamp(all);
         try {
-            JsonNode reply = Retry.run(retries(retryFor), isRetry -> client.send("POST", path, Body.of(body), all)
-                    .json());
+            JsonNode reply = Retry.run(
+                    retries(retryFor),
+                    isRetry -> client.send("POST", path, Body.of(body), all).json());
             sequence.advance(messages);
             return reply.path("confirmations").path(0);
         } catch (ServerRefused e) {

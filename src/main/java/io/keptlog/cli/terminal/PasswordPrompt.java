@@ -58,7 +58,7 @@ public final class PasswordPrompt {
     private static void lockTerminal(RandomAccessFile terminal) {
         long parent = ProcessHandle.current().parent().map(ProcessHandle::pid).orElse(0L);
         try {
-            var unused = terminal.getChannel().lock(parent, 1, false);
+            var _ = terminal.getChannel().lock(parent, 1, false);
         } catch (IOException e) {
             // Not every system can lock a terminal.
         }
@@ -66,7 +66,7 @@ public final class PasswordPrompt {
 
     private static Optional<String> read(RandomAccessFile terminal, String prompt, String settings) throws IOException {
         Runnable restore = () -> {
-            var unused = Terminal.shell("stty '" + settings + "' < /dev/tty; echo > /dev/tty");
+            var _ = Terminal.shell("stty '" + settings + "' < /dev/tty; echo > /dev/tty");
         };
         StopSignal stop = StopSignal.running(restore);
         try {

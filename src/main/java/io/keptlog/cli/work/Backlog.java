@@ -64,8 +64,9 @@ final class Backlog {
         // ahead.
         boolean delayed = !group.at("/options/delay/value").asString("0s").equals("0s")
                 && group.path("scheduled").asLong(0) > 0
-                && group.path("partitions").valueStream().anyMatch(one -> one.path("waits_for_delay")
-                        .asBoolean(false));
+                && group.path("partitions")
+                        .valueStream()
+                        .anyMatch(one -> one.path("waits_for_delay").asBoolean(false));
         if (delayed && group.path("paused").asBoolean()) {
             throw stuck(lag + group.path("scheduled").asLong(), "it is paused");
         }

@@ -177,7 +177,7 @@ final class CommandHandler implements EventHandler, AutoCloseable {
         notStarted = new NotStarted(why, state.emptyClaims());
         Output.warn(WorkState.name(event) + " was given back without counting: " + reason + ".");
         if (suspects.inARow() >= NOT_STARTED_IN_A_ROW_MAX) {
-            var unused = state.giveUp(why + " So did the " + (NOT_STARTED_IN_A_ROW_MAX - 1) + " before it.");
+            var _ = state.giveUp(why + " So did the " + (NOT_STARTED_IN_A_ROW_MAX - 1) + " before it.");
         }
         throw new ReturnException(reason, NOT_STARTED_DELAY);
     }
@@ -194,7 +194,7 @@ final class CommandHandler implements EventHandler, AutoCloseable {
                 && last != null
                 && state.emptyClaims() > last.emptyClaims()
                 && (evenIfOthersRan || !suspects.hasAnyGotThrough())) {
-            var unused = state.giveUp(last.why());
+            var _ = state.giveUp(last.why());
         }
     }
 

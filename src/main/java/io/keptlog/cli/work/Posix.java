@@ -67,7 +67,7 @@ final class Posix {
 
     static void close(int descriptor) {
         try {
-            var unused = (int) CLOSE.invokeExact(descriptor);
+            var _ = (int) CLOSE.invokeExact(descriptor);
         } catch (Throwable t) {
             throw new IllegalStateException(t);
         }
@@ -76,7 +76,7 @@ final class Posix {
     /** Removes a child from the table of processes if it has ended. */
     static void reap(long pid) {
         try {
-            var unused = (int) WAITPID.invokeExact(Math.toIntExact(pid), MemorySegment.NULL, WNOHANG);
+            var _ = (int) WAITPID.invokeExact(Math.toIntExact(pid), MemorySegment.NULL, WNOHANG);
         } catch (Throwable t) {
             throw new IllegalStateException(t);
         }

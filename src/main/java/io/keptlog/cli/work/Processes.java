@@ -44,7 +44,7 @@ final class Processes implements AutoCloseable {
 
     Processes() {
         long millis = WorkState.LOOK_INTERVAL.toMillis();
-        var unused = watch.scheduleWithFixedDelay(this::look, millis, millis, TimeUnit.MILLISECONDS);
+        var _ = watch.scheduleWithFixedDelay(this::look, millis, millis, TimeUnit.MILLISECONDS);
     }
 
     ProcessBuilder builder(List<String> command) {

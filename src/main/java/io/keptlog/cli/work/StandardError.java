@@ -84,7 +84,7 @@ final class StandardError {
 
     /** Returns early when all writers have gone, and all that they wrote has been passed on. */
     void awaitEnd(Duration atMost) throws InterruptedException {
-        var unused = ended.await(atMost.toNanos(), TimeUnit.NANOSECONDS);
+        var _ = ended.await(atMost.toNanos(), TimeUnit.NANOSECONDS);
     }
 
     /** Without the escape sequences for colours, and without a line whose beginning is missing. */

@@ -45,7 +45,10 @@ final class WorkState implements WorkerListener {
 
     /** Counts of deliveries. Its members are those of the JSON output. */
     record Summary(
-            long done, long failed, long rejected, @JsonInclude(JsonInclude.Include.NON_DEFAULT) long cancelled) {}
+            long done,
+            long failed,
+            long rejected,
+            @JsonInclude(JsonInclude.Include.NON_DEFAULT) long cancelled) {}
 
     private record Outage(long sinceNanos, String why, boolean isAccessDenied) {}
 

@@ -56,10 +56,11 @@ record BookieSettings(JournalSync journalSync, boolean journalSharesDisk) {
         }
         List<Path> ledgers = paths(values(configuration.path("ledgerDirectories"), "/tmp/bk-data"))
                 .toList();
-        return paths(journals).anyMatch(j -> ledgers.stream()
-                .anyMatch(l -> j.startsWith(l)
-                        || l.startsWith(j)
-                        || (TMP.equals(j.getParent()) && TMP.equals(l.getParent()))));
+        return paths(journals)
+                .anyMatch(j -> ledgers.stream()
+                        .anyMatch(l -> j.startsWith(l)
+                                || l.startsWith(j)
+                                || (TMP.equals(j.getParent()) && TMP.equals(l.getParent()))));
     }
 
     private static Stream<Path> paths(List<String> directories) {

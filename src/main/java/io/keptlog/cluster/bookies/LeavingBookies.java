@@ -70,7 +70,7 @@ public final class LeavingBookies {
     }
 
     public void unmark(String bookie) {
-        var unused = change(stored -> stored.remove(bookie));
+        var _ = change(stored -> stored.remove(bookie));
     }
 
     private synchronized Map<String, Mark> change(Consumer<Map<String, Mark>> change) {

@@ -132,7 +132,7 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
 
     /** Ends early if the ledger is deleted. */
     void readIndex(long ledgerId, LedgerEntryPage.EntryVisitor visitor) throws IOException {
-        boolean unused = logs.readIndex(ledgerId, visitor);
+        boolean _ = logs.readIndex(ledgerId, visitor);
     }
 
     public List<Long> ledgers() {
@@ -209,7 +209,7 @@ public class RepairableLedgerStorage extends SortedLedgerStorage {
         unmark(ledgerId);
         super.setMasterKey(ledgerId, masterKey);
         if (deleted.getIfPresent(ledgerId) != null) {
-            boolean unused = setFenced(ledgerId);
+            boolean _ = setFenced(ledgerId);
         }
     }
 

@@ -90,7 +90,7 @@ public final class BadCopies {
 
     /** Those with a note, including every note that was stored before this call. */
     public Set<Long> latestLedgers() {
-        var unused = metadata.getLatest(PATH);
+        var _ = metadata.getLatest(PATH);
         store();
         return withUnstored(metadata.children(PATH));
     }

@@ -219,7 +219,7 @@ final class EntryReader implements AutoCloseable {
         try {
             return deadline.get(entries);
         } catch (TimeoutException e) {
-            var unused = entries.thenAccept(LedgerEntries::close);
+            var _ = entries.thenAccept(LedgerEntries::close);
             throw e;
         }
     }
@@ -283,7 +283,7 @@ final class EntryReader implements AutoCloseable {
 
     private static <T> CompletableFuture<Optional<T>> firstSuccess(Collection<CompletableFuture<T>> attempts) {
         var any = new CompletableFuture<Optional<T>>();
-        var unused = CompletableFuture.allOf(attempts.stream()
+        var _ = CompletableFuture.allOf(attempts.stream()
                         .map(attempt -> attempt.thenAccept(result -> any.complete(Optional.of(result))))
                         .toArray(CompletableFuture[]::new))
                 .whenComplete((all, failure) -> any.complete(Optional.empty()));

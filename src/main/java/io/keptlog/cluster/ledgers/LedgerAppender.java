@@ -253,7 +253,10 @@ final class LedgerAppender implements AddEntryCallback {
      *
      * @param messagesBefore those of other batches in the same frame
      */
-    private record Submission(@Nullable Answer answer, int messagesBefore, @Nullable ProducerVerdict old) {}
+    private record Submission(
+            @Nullable Answer answer,
+            int messagesBefore,
+            @Nullable ProducerVerdict old) {}
 
     /** Copies a batch into an array that is exactly its frame, with the header still empty. */
     private static MessageBatch framed(MessageBatch batch) {
@@ -558,11 +561,10 @@ final class LedgerAppender implements AddEntryCallback {
 
     /** The managed ledger is fenced by another owner, or closed: the library shares one instance among all who open its name. */
     private void fenceIfUnusable() {
-        boolean unusable =
-                switch (ledger.getState()) {
-                    case Closed, Terminated -> true;
-                    default -> ledger.getState().isFenced();
-                };
+        boolean unusable = switch (ledger.getState()) {
+            case Closed, Terminated -> true;
+            default -> ledger.getState().isFenced();
+        };
         if (unusable && state != State.CLOSED) {
             fence();
         }

@@ -441,7 +441,7 @@ public final class LedgerLog extends OwnedLog {
      */
     public void snapshotAtEnd() {
         Thread writing = Thread.ofVirtual().name("last-snapshot").start(() -> producers.snapshotAtEnd(appender));
-        boolean unused = Deadline.inMillis(LAST_SNAPSHOT_MAX_MILLIS).join(writing);
+        boolean _ = Deadline.inMillis(LAST_SNAPSHOT_MAX_MILLIS).join(writing);
     }
 
     private void recordNewestLedgerIfPossible() {

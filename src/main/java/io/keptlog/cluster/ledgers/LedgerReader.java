@@ -212,7 +212,7 @@ final class LedgerReader implements AutoCloseable {
     /** As {@link #find}, but fails where damage would make that name an earlier entry. */
     EntryPosition findExactly(long offset, Deadline deadline) {
         if (offset < tail.endOffset() - 1 && recent.find(offset) == null) {
-            long unused = scan(offset, offset + 1, deadline, frame -> 0);
+            long _ = scan(offset, offset + 1, deadline, frame -> 0);
         }
         return find(offset, deadline);
     }
@@ -228,7 +228,7 @@ final class LedgerReader implements AutoCloseable {
             return reader.acceptedLoss(entry.ledgerId(), entry.entryId()).isPresent();
         }
         var nextSurviving = new AtomicLong(Long.MAX_VALUE);
-        long unused = scan(offset, offset + 1, deadline, frame -> {
+        long _ = scan(offset, offset + 1, deadline, frame -> {
             nextSurviving.set(frame.baseOffset());
             return 0;
         });
@@ -402,7 +402,7 @@ final class LedgerReader implements AutoCloseable {
             int before = found.size();
             StoredFrame near = recent.find(next);
             try {
-                long unused = near == null ? scan(next, endOffset, deadline, take) : take.applyAsLong(near);
+                long _ = near == null ? scan(next, endOffset, deadline, take) : take.applyAsLong(near);
             } catch (KeptlogException e) {
                 if (found.isEmpty() || EntryReader.isDamage(e)) {
                     throw e;

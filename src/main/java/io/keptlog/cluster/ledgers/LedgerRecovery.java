@@ -129,7 +129,7 @@ public final class LedgerRecovery {
         survey.askForLastEntry(ensemble);
         BookieCopies.Header newest = survey.newest();
         for (long id = newest.lastConfirmed() + 1; id <= newest.entryId() && !survey.hasMetBadCopy(); id++) {
-            var unused = survey.copiesOf(id, ensemble);
+            var _ = survey.copiesOf(id, ensemble);
         }
         if (!survey.hasMetBadCopy()) {
             return false;
@@ -144,7 +144,7 @@ public final class LedgerRecovery {
                 .withLength(0)
                 .build();
         // After a conflict, the caller reads the metadata again.
-        boolean unused = client.replace(stored, closed, deadline);
+        boolean _ = client.replace(stored, closed, deadline);
         return true;
     }
 
@@ -157,7 +157,7 @@ public final class LedgerRecovery {
     public static void extendIfShort(LedgerClient client, long ledgerId, long entries, Deadline deadline) {
         LedgerMetadata found = client.find(ledgerId, deadline);
         if (found != null && found.isClosed() && found.getLastEntryId() < entries - 1) {
-            End unused = recover(client, ledgerId, new EntryPosition(ledgerId, entries - 1), deadline);
+            End _ = recover(client, ledgerId, new EntryPosition(ledgerId, entries - 1), deadline);
         }
     }
 
@@ -167,7 +167,7 @@ public final class LedgerRecovery {
      * @throws KeptlogException as {@link #recover}
      */
     public static void close(LedgerClient client, long ledgerId, Deadline deadline) {
-        End unused = recover(client, ledgerId, EntryPosition.NONE, deadline);
+        End _ = recover(client, ledgerId, EntryPosition.NONE, deadline);
     }
 
     /** Whether recovery was refused because only a bookie that is away may still have acknowledged entries. */

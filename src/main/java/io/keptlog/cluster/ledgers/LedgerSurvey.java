@@ -141,7 +141,7 @@ final class LedgerSurvey {
 
     /** Afterwards, all of these that are not {@link #silent} refuse the ledger's writer. */
     void fence(Collection<String> asked) {
-        var unused = ask(asked, bookie -> copies.fence(bookie, ledgerId), (bookie, failure) -> {
+        var _ = ask(asked, bookie -> copies.fence(bookie, ledgerId), (bookie, failure) -> {
             if (failure instanceof BKException.BKReadException) {
                 silent.add(bookie);
             }

@@ -204,7 +204,7 @@ final class OffsetWriter {
     CompletableFuture<Void> answerTo(long number) {
         return confirmed >= number || broken
                 ? CompletableFuture.completedFuture(null)
-                : waiters.computeIfAbsent(number, unused -> new CompletableFuture<>());
+                : waiters.computeIfAbsent(number, _ -> new CompletableFuture<>());
     }
 
     /** Releases the lock while it waits. */

@@ -299,7 +299,7 @@ public final class PartitionStorage {
                 records.raise(spec, saved);
                 snapshot = snapshot.thenApplyAsync(dropped -> Optional.ofNullable(producers.read()), background);
             } else {
-                var unused = check.skipLoss(0, deadline);
+                var _ = check.skipLoss(0, deadline);
             }
             FrameChain tail = reader.openedAt();
             long epoch = Math.max(result(opening, deadline), tail.epoch() + 1);
@@ -438,7 +438,7 @@ public final class PartitionStorage {
         var reader =
                 new LedgerReader(entryReader, () -> entries, trimmed.chain(), mark, losses::gap, readMemory, deadline);
         try {
-            var unused = new LossCheck(reader, trimmed, mark, losses).skipLoss(0, deadline);
+            var _ = new LossCheck(reader, trimmed, mark, losses).skipLoss(0, deadline);
             return new ReadOnlyLog(
                     spec,
                     reader,
@@ -493,10 +493,10 @@ public final class PartitionStorage {
                         var batch = new BatchBuilder(new BufferPool(), 0)) {
                     batch.begin();
                     batch.end(0, 1, 0);
-                    var unused = log.append(batch.build(), deadline).awaitReplicated(deadline);
+                    var _ = log.append(batch.build(), deadline).awaitReplicated(deadline);
                 }
                 try (OffsetLedger offsets = openOffsets(spec, policy)) {
-                    var unused = offsets.awaitReplicated(
+                    var _ = offsets.awaitReplicated(
                             offsets.store(new ConsumerKey(ConsumerKey.Kind.CONSUMER, 1), 0, deadline), deadline);
                 }
                 openLog(spec, policy).close();
@@ -559,13 +559,11 @@ public final class PartitionStorage {
         // The remaining bookies are then too few for a quorum, so a paused one costs no time.
         var fenced = new CountDownLatch(last.getEnsembleSize() - last.getAckQuorumSize() + 1);
         for (String bookie : LedgerRecovery.lastEnsemble(last)) {
-            var unused = new BookieCopies(client)
-                    .fence(bookie, last.getLedgerId())
-                    .whenComplete((header, failure) -> {
-                        if (failure == null || LedgerClient.isAbsentFromBookies(Throwables.getRootCause(failure))) {
-                            fenced.countDown();
-                        }
-                    });
+            var _ = new BookieCopies(client).fence(bookie, last.getLedgerId()).whenComplete((header, failure) -> {
+                if (failure == null || LedgerClient.isAbsentFromBookies(Throwables.getRootCause(failure))) {
+                    fenced.countDown();
+                }
+            });
         }
         if (!Deadline.inMillis(FENCE_MILLIS).await(fenced)) {
             LOG.info("{} is deleted, although too few bookies have confirmed that its owner is fenced.", name);

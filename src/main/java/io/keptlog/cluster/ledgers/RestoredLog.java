@@ -171,7 +171,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
     @Override
     public void flush() {
         requireNoFailure();
-        var unused = ClusterErrors.await(
+        var _ = ClusterErrors.await(
                 lastAnswer,
                 Deadline.inMillis(RestoredLedgers.WAIT_MILLIS),
                 "Partition " + spec.ref() + " cannot be written");
@@ -218,7 +218,7 @@ final class RestoredLog implements ClusterWriter.Log, AddEntryCallback {
     }
 
     private void store(TrimCheckpoint tail) {
-        var unused = ClusterErrors.await(
+        var _ = ClusterErrors.await(
                 ManagedLedgers.setProperties(ledger, tail.properties()),
                 deadline(),
                 "The first offset of partition " + spec.ref() + " cannot be stored");

@@ -106,15 +106,16 @@ final class SnapshotLedgers {
     }
 
     private CompletableFuture<byte[]> entry(long ledgerId) {
-        return client.openLedger(ledgerId).thenCompose(handle -> handle.readAsync(0, 0)
-                .thenApply(entries -> {
-                    try (entries) {
-                        return entries.getEntry(0).getEntryBytes();
-                    }
-                })
-                .whenComplete((bytes, failure) -> {
-                    var ignored = handle.closeAsync();
-                }));
+        return client.openLedger(ledgerId)
+                .thenCompose(handle -> handle.readAsync(0, 0)
+                        .thenApply(entries -> {
+                            try (entries) {
+                                return entries.getEntry(0).getEntryBytes();
+                            }
+                        })
+                        .whenComplete((bytes, failure) -> {
+                            var ignored = handle.closeAsync();
+                        }));
     }
 
     private byte @Nullable [] await(long ledgerId, CompletableFuture<byte[]> entry) {

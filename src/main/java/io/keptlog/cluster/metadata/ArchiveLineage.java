@@ -82,7 +82,7 @@ public final class ArchiveLineage implements ArchivedCluster.Lineage {
     /** @throws io.keptlog.domain.KeptlogException NOT_PRIMARY: another writer has opened it since */
     @Override
     public void requireOwn() {
-        var unused = ownValue();
+        var _ = ownValue();
     }
 
     private ClusterMetadata.Value ownValue() {

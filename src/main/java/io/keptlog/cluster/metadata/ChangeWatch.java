@@ -105,7 +105,7 @@ public final class ChangeWatch {
     private CompletableFuture<Void> watch(ZooKeeper client) {
         var all = new CompletableFuture<Void>();
         watches = all;
-        var unused = CompletableFuture.allOf(
+        var _ = CompletableFuture.allOf(
                         paths.stream().map(path -> watch(client, path)).toArray(CompletableFuture[]::new))
                 .whenComplete((done, failure) -> {
                     if (failure == null) {

@@ -135,7 +135,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
 
     @Override
     public CatalogState current() {
-        long unused = lease.require();
+        long _ = lease.require();
         return state();
     }
 
@@ -143,7 +143,7 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
     public CatalogState latest() {
         // A refresh alone is not enough. After a pause, it could be answered by a ZooKeeper server that is no longer
         // the leader, and so miss changes. A valid lease rules that out.
-        long unused = lease.require();
+        long _ = lease.require();
         return refresh();
     }
 
@@ -323,16 +323,15 @@ public final class ClusterCatalog implements Catalog, LocalCopy {
 
     /** Refuses a change that would give the cluster more partitions than its live brokers can own. */
     private void requireOwners(CatalogState state, CatalogChange change) {
-        int added =
-                switch (change) {
-                    case CatalogChange.TopicCreated topic -> topic.partitions().size();
-                    case CatalogChange.PartitionsAdded more -> more.partitions().size();
-                    case CatalogChange.CarryLogAdded one -> 1;
-                    case CatalogChange.ResultLogAdded one -> 1;
-                    case CatalogChange.DefinitionsApplied all ->
-                        all.newPartitions(state).size();
-                    default -> 0;
-                };
+        int added = switch (change) {
+            case CatalogChange.TopicCreated topic -> topic.partitions().size();
+            case CatalogChange.PartitionsAdded more -> more.partitions().size();
+            case CatalogChange.CarryLogAdded one -> 1;
+            case CatalogChange.ResultLogAdded one -> 1;
+            case CatalogChange.DefinitionsApplied all ->
+                all.newPartitions(state).size();
+            default -> 0;
+        };
         if (added == 0) {
             return;
         }

@@ -415,7 +415,7 @@ public final class ClusterMetadata implements AutoCloseable {
 
     /** Passes on the path of every change, on the store's own thread. The listener must return at once. */
     public void onChange(Consumer<String> listener) {
-        var unused = store.registerCancellableListener(notification -> listener.accept(notification.getPath()));
+        var _ = store.registerCancellableListener(notification -> listener.accept(notification.getPath()));
     }
 
     /** Returns a watch with which a periodic task can avoid reading these paths while they do not change. */

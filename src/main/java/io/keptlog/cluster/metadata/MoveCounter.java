@@ -17,7 +17,7 @@ public record MoveCounter(ClusterMetadata metadata) {
     /** Raises the count. If the write loses to another broker's, that broker has raised it, which serves as well. */
     public void raise() {
         ClusterMetadata.Value before = metadata.get(PATH);
-        var unused = metadata.replace(PATH, new byte[0], before == null ? -1 : before.version());
+        var _ = metadata.replace(PATH, new byte[0], before == null ? -1 : before.version());
     }
 
     /**

@@ -83,8 +83,7 @@ public final class RestoreState {
     public void reserve() {
         ClusterMetadata.Value head = metadata.getLatest(ClusterCatalog.HEAD);
         if (isEmpty(head) && (head == null || !SharedValue.isRestoring(head))) {
-            var unused =
-                    metadata.replace(ClusterCatalog.HEAD, SharedValue.restoring(), head == null ? -1 : head.version());
+            var _ = metadata.replace(ClusterCatalog.HEAD, SharedValue.restoring(), head == null ? -1 : head.version());
         }
         if (!isReserved()) {
             throw new KeptlogException(
@@ -103,7 +102,7 @@ public final class RestoreState {
 
     private void put(String path, byte[] bytes) {
         if (!metadata.create(path, bytes)) {
-            var unused = metadata.update(path, before -> bytes);
+            var _ = metadata.update(path, before -> bytes);
         }
     }
 
@@ -165,7 +164,7 @@ public final class RestoreState {
      */
     public static List<String> incompatibilities(CatalogState catalog) {
         var incompatibilities = new ArrayList<String>();
-        var unused = encode(catalog, incompatibilities);
+        var _ = encode(catalog, incompatibilities);
         return incompatibilities;
     }
 

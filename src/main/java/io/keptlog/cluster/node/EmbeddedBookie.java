@@ -51,7 +51,7 @@ final class EmbeddedBookie implements OwnBookie, AutoCloseable {
                 .build();
         storage = (FailFastStorage)
                 server.getBookieService().getServer().getBookie().getLedgerStorage();
-        var unused = storage.failure().thenAccept(failed);
+        var _ = storage.failure().thenAccept(failed);
         surplus = new SurplusCopies(
                 storage, ledgers.newLedgerManager(), BookieImpl.getBookieId(conf), registration::moves);
     }

@@ -176,7 +176,7 @@ final class EmbeddedZooKeeper implements AutoCloseable {
         purge.close();
         peer.shutdown();
         if (peer.isAlive()) {
-            boolean unused = Deadline.in(STOP).join(peer);
+            boolean _ = Deadline.in(STOP).join(peer);
         }
     }
 

@@ -49,7 +49,7 @@ final class JournalTrimmer {
     /** It stops with the storage. */
     void start() {
         var flushes = (ScheduledExecutorService) field(storage, "scheduler");
-        var unused = flushes.scheduleWithFixedDelay(
+        var _ = flushes.scheduleWithFixedDelay(
                 this::trim, conf.getFlushInterval(), conf.getFlushInterval(), TimeUnit.MILLISECONDS);
     }
 

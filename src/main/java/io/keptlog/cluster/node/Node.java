@@ -138,7 +138,7 @@ public final class Node implements AutoCloseable {
         while (!Deadline.in(LOOK_EVERY).join(thread)) {
             if (Shutdown.hasBegun() || Thread.currentThread().isInterrupted()) {
                 thread.interrupt();
-                boolean unused = Deadline.in(WATCH_EVERY).join(thread);
+                boolean _ = Deadline.in(WATCH_EVERY).join(thread);
                 node.close();
                 throw new CancellationException("The node was stopped before it had joined its cluster.");
             }
@@ -289,14 +289,12 @@ public final class Node implements AutoCloseable {
             }
             var decision =
                     StartRules.decide(settings, state(), answers, Duration.ofNanos(System.nanoTime() - sinceNanos));
-            boolean mayStart =
-                    switch (decision.step()) {
-                        case ELECT -> true;
-                        case JOIN, JOIN_OR_ELECT ->
-                            othersCommit(answers) || decision.step() == StartRules.Step.JOIN_OR_ELECT;
-                        case WAIT -> false;
-                        case REFUSE -> throw new KeptlogException(ErrorCode.INVALID_CONFIGURATION, decision.reason());
-                    };
+            boolean mayStart = switch (decision.step()) {
+                case ELECT -> true;
+                case JOIN, JOIN_OR_ELECT -> othersCommit(answers) || decision.step() == StartRules.Step.JOIN_OR_ELECT;
+                case WAIT -> false;
+                case REFUSE -> throw new KeptlogException(ErrorCode.INVALID_CONFIGURATION, decision.reason());
+            };
             if (mayStart) {
                 return;
             }

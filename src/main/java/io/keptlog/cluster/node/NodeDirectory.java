@@ -36,7 +36,12 @@ final class NodeDirectory implements Closeable {
     private volatile Identity identity;
 
     /** @param disk random; it ties the journals to the data */
-    record Identity(int format, String node, String nodes, String disk, @Nullable String cluster) {}
+    record Identity(
+            int format,
+            String node,
+            String nodes,
+            String disk,
+            @Nullable String cluster) {}
 
     NodeDirectory(NodeSettings settings) throws IOException {
         root = settings.dataDir();

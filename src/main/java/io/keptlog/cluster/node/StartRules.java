@@ -139,13 +139,12 @@ final class StartRules {
     static String problems(Map<NodeAddress, NodeAnswer> answers) {
         var text = new StringBuilder();
         new TreeMap<>(answers).forEach((node, answer) -> {
-            String problem =
-                    switch (answer) {
-                        case Silent silent -> silent.why();
-                        case Differs differs -> differs.why();
-                        case Agrees agrees ->
-                            agrees.state().hasVoted() || agrees.state().votes() ? null : "is empty";
-                    };
+            String problem = switch (answer) {
+                case Silent silent -> silent.why();
+                case Differs differs -> differs.why();
+                case Agrees agrees ->
+                    agrees.state().hasVoted() || agrees.state().votes() ? null : "is empty";
+            };
             if (problem != null) {
                 text.append(" Node ").append(node).append(' ').append(problem).append('.');
             }

@@ -49,7 +49,7 @@ final class WriteGuard {
     }
 
     void run(Write write) throws IOException {
-        boolean unused = call(() -> {
+        boolean _ = call(() -> {
             write.run();
             return true;
         });

@@ -78,8 +78,7 @@ final class ArchiveElection {
                 && !own.archiveId().isEmpty()
                 && (chosen.archiveId().isEmpty() || chosen.archiveId().equals(own.archiveId()));
         if (lock == null && fits && able) {
-            boolean unused =
-                    metadata.createEphemeral(LOCK, (brokers.self().id() + " " + UUID.randomUUID()).getBytes(UTF_8));
+            boolean _ = metadata.createEphemeral(LOCK, (brokers.self().id() + " " + UUID.randomUUID()).getBytes(UTF_8));
             lock = readLock();
         }
         if (lock == null || !lock.mine()) {

@@ -128,7 +128,7 @@ final class ArchiveRequestHandler implements ArchiveCalls.Answers {
                     return;
                 }
                 try {
-                    var unused = owned.offsets();
+                    var _ = owned.offsets();
                 } catch (KeptlogException e) {
                     LOG.debug(
                             "the offsets of partition {} were not opened for the archive: {}",

@@ -240,7 +240,7 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
         Trust last = trust;
         boolean writes = isExtensionDue && (last == null || ageMillis(last) > WRITE_AFTER_MILLIS);
         if (writes) {
-            var unused = metadata.time();
+            var _ = metadata.time();
         }
         registrations.readIfChanged(() -> {
             registered = brokers.isRegistered();
@@ -250,7 +250,7 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
         });
         catalog.refreshIfChanged();
         keys.refreshIfChanged();
-        Change unused = noteChange();
+        Change _ = noteChange();
         // Changes wait only for registered brokers.
         int lastsMillis = registered ? Math.min(TRUSTED_MILLIS, sessionMillis / 2) : 0;
         if (writes) {
@@ -265,6 +265,6 @@ public final class ClusterCatalogLease implements CatalogLease, AutoCloseable {
     public void close() {
         closed = true;
         // The round may be waiting for ZooKeeper, and has nothing to finish.
-        boolean unused = task.end(Duration.ZERO);
+        boolean _ = task.end(Duration.ZERO);
     }
 }

@@ -155,7 +155,7 @@ public final class ClusterLogs implements PartitionLogs {
                 .filter(one -> ownership.find(specOf(one)) == null)
                 .toList();
         Thread removal = Thread.startVirtualThread(() -> {
-            var unused = ofOthers.stream()
+            var _ = ofOthers.stream()
                     .gather(Gatherers.mapConcurrent(REMOVALS_AT_ONCE, one -> remove(List.of(one))))
                     .toList();
         });

@@ -31,7 +31,7 @@ public final class ClusterOwners implements PartitionOwners {
     public <Q, A> OwnerCall<Q, A> register(String name, Class<Q> request, Class<A> reply, Function<Q, A> here) {
         queries.serve(name, Addressed.class, asked -> {
             // The log is not needed. Asking for it throws unless this broker owns the partition.
-            var unused = served.readableLog(asked.partition, asked.incarnation);
+            var _ = served.readableLog(asked.partition, asked.incarnation);
             return served.current(here.apply(JSON.treeToValue(asked.request, request)));
         });
         return (partition, asked, deadline) -> router.readFromOwner(

@@ -261,7 +261,7 @@ public final class FitnessCheck implements AutoCloseable {
 
     @Override
     public void close() {
-        boolean unused = task.end(Duration.ZERO);
+        boolean _ = task.end(Duration.ZERO);
         witnesses.close();
     }
 }

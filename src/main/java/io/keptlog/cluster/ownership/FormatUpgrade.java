@@ -174,6 +174,6 @@ public final class FormatUpgrade implements AutoCloseable {
 
     @Override
     public void close() {
-        boolean unused = task.end(Duration.ZERO);
+        boolean _ = task.end(Duration.ZERO);
     }
 }

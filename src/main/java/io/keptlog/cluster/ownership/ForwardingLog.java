@@ -124,7 +124,7 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
             }
         }
         lease.refresh(deadline);
-        long unused = CallerCheck.current().catchUp(lease.require());
+        long _ = CallerCheck.current().catchUp(lease.require());
         // The lookup is now newer than the request, so further changes must not refuse the send again.
         return append(batch, CatalogLease.NO_REVISION, deadline);
     }
@@ -339,7 +339,7 @@ public final class ForwardingLog implements PartitionLog, LedgerSyncTarget {
      */
     private void startWatching() {
         if (!watching.get() && watching.compareAndSet(false, true)) {
-            var unused = Thread.ofVirtual().name("forwarded-watch").start(this::watchOwner);
+            var _ = Thread.ofVirtual().name("forwarded-watch").start(this::watchOwner);
         }
     }
 

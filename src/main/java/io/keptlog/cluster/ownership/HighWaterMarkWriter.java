@@ -54,6 +54,6 @@ final class HighWaterMarkWriter implements AutoCloseable {
     @Override
     public void close() {
         stopped.countDown();
-        boolean unused = task.end(Duration.ZERO);
+        boolean _ = task.end(Duration.ZERO);
     }
 }

@@ -138,7 +138,7 @@ public final class PartitionHandover {
                 steps.ended("open_messages");
                 if (isBusy) {
                     // Any question about the offsets opens them. This broker's bookie must stay until that is done.
-                    var unused = peers.offset(next.peerAddress(), partition.spec(), ANY_GROUP, deadline);
+                    var _ = peers.offset(next.peerAddress(), partition.spec(), ANY_GROUP, deadline);
                     steps.ended("open_offsets");
                 }
             }
@@ -147,7 +147,7 @@ public final class PartitionHandover {
             steps.ended("failed");
         }
         // Save the high-water mark last, so that the partition's writers don't have to wait for that.
-        boolean unused = partition.saveHighWaterMark();
+        boolean _ = partition.saveHighWaterMark();
         steps.ended("save_mark");
         LOG.debug("the move of partition {} has ended: {}", partition.spec().ref(), steps);
         return steps;

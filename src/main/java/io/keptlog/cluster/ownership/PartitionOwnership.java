@@ -416,20 +416,19 @@ public final class PartitionOwnership {
      * has run out, it is replaced by NOT_PRIMARY, because a new owner might decide differently.
      */
     KeptlogException current(KeptlogException refusal) {
-        boolean fromMemory =
-                switch (refusal.code()) {
-                    case SEQUENCE_GAP,
-                            PRODUCER_FENCED,
-                            OFFSET_MISMATCH,
-                            CONSUMER_OFFSET_NOT_FOUND,
-                            INVALID_IDENTIFIER,
-                            CLAIM_EXPIRED,
-                            ACK_OUT_OF_ORDER,
-                            INVALID_OFFSET,
-                            NOT_FOUND,
-                            TOO_MANY_CONSUMER_OFFSETS -> true;
-                    default -> false;
-                };
+        boolean fromMemory = switch (refusal.code()) {
+            case SEQUENCE_GAP,
+                    PRODUCER_FENCED,
+                    OFFSET_MISMATCH,
+                    CONSUMER_OFFSET_NOT_FOUND,
+                    INVALID_IDENTIFIER,
+                    CLAIM_EXPIRED,
+                    ACK_OUT_OF_ORDER,
+                    INVALID_OFFSET,
+                    NOT_FOUND,
+                    TOO_MANY_CONSUMER_OFFSETS -> true;
+            default -> false;
+        };
         return fromMemory && !brokers.leaseHolds() ? ClusterErrors.notPrimary() : refusal;
     }
 

@@ -71,7 +71,7 @@ public final class Pauses {
      * both in microseconds. See {@link io.keptlog.storage.PartitionLogs#latestAppendTimes}.
      */
     synchronized LongUnaryOperator latestAppendTimes() {
-        var unused = noticeLeap();
+        var _ = noticeLeap();
         List<Pause> all = Stream.concat(saved.stream(), unsaved.stream()).toList();
         return date -> all.stream()
                 .filter(pause -> pause.fromMicros <= date && date <= pause.toMicros)
@@ -119,11 +119,13 @@ public final class Pauses {
         }
         if (!own.isEmpty()) {
             metadata.create(PATH, JsonMapper.shared().writeValueAsBytes(List.of()));
-            take(metadata.update(PATH, stored -> JsonMapper.shared()
-                    .writeValueAsBytes(Stream.concat(own.stream(), parse(stored).stream())
-                            .distinct()
-                            .limit(KEPT_MAX)
-                            .toList())));
+            take(metadata.update(
+                    PATH,
+                    stored -> JsonMapper.shared()
+                            .writeValueAsBytes(Stream.concat(own.stream(), parse(stored).stream())
+                                    .distinct()
+                                    .limit(KEPT_MAX)
+                                    .toList())));
         }
         changes.readIfChanged(() -> Optional.ofNullable(metadata.get(PATH)).ifPresent(value -> take(value.bytes())));
     }

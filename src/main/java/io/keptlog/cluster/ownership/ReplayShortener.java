@@ -62,6 +62,6 @@ final class ReplayShortener implements AutoCloseable {
 
     @Override
     public void close() {
-        boolean unused = task.end(Duration.ZERO);
+        boolean _ = task.end(Duration.ZERO);
     }
 }

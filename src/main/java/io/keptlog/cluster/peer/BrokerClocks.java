@@ -85,8 +85,10 @@ public final class BrokerClocks implements ClockWitnesses {
         List<String> others = addresses.get().stream()
                 .filter(address -> !address.equals(self))
                 .toList();
-        return ClockWitnesses.askAll(others, (address, deadline) -> call(address, READ_WITNESSED, deadline)
-                        .filter(Instant.EPOCH::isBefore))
+        return ClockWitnesses.askAll(
+                        others,
+                        (address, deadline) ->
+                                call(address, READ_WITNESSED, deadline).filter(Instant.EPOCH::isBefore))
                 .values()
                 .stream()
                 .flatMap(Optional::stream)

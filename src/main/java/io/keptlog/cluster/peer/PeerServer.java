@@ -115,14 +115,14 @@ public final class PeerServer implements AutoCloseable {
             if (oldest != null) {
                 closeUnproven(oldest);
             }
-            var unused = eventLoop().schedule(() -> closeUnproven(from), PROVE_SECONDS, TimeUnit.SECONDS);
+            var _ = eventLoop().schedule(() -> closeUnproven(from), PROVE_SECONDS, TimeUnit.SECONDS);
         }
     }
 
     private void closeUnproven(SocketAddress from) {
         Channel connection = removeUnproven(from);
         if (connection != null) {
-            var unused = connection.close();
+            var _ = connection.close();
         }
     }
 
@@ -172,6 +172,6 @@ public final class PeerServer implements AutoCloseable {
         }
         server.shutdownNow();
         executor.shutdownNow();
-        var unused = eventLoops.shutdownGracefully(QUIET_MILLIS, STOP_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = eventLoops.shutdownGracefully(QUIET_MILLIS, STOP_MILLIS, TimeUnit.MILLISECONDS);
     }
 }

@@ -111,7 +111,7 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
 
     /** The caller may have made a change that it has not told anybody yet, such as a new group. */
     private PartitionRef ref(Partition partition) {
-        long unused = partitions.catchUp(partition.getCatalogRevision());
+        long _ = partitions.catchUp(partition.getCatalogRevision());
         return PeerCodec.ref(partition);
     }
 
@@ -308,9 +308,11 @@ public final class PeerService extends PeerGrpc.PeerImplBase {
         Deadline deadline = deadline();
         answer(reply, () -> {
             var all = ConsumerOffsets.newBuilder();
-            partitions.current(offsets(request).list(deadline)).forEach(o -> all.addOffsetsBuilder()
-                    .setConsumer(PeerCodec.consumer(o.consumer()))
-                    .setOffset(o.offset()));
+            partitions
+                    .current(offsets(request).list(deadline))
+                    .forEach(o -> all.addOffsetsBuilder()
+                            .setConsumer(PeerCodec.consumer(o.consumer()))
+                            .setOffset(o.offset()));
             return all.build();
         });
     }

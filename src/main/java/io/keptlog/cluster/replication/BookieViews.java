@@ -183,8 +183,10 @@ public final class BookieViews {
         catalog.state()
                 .streams()
                 .forEach((id, stream) -> missing.put(
-                        id, byPolicy.computeIfAbsent(catalog.policy(stream.options()), policy -> client.bookies()
-                                .missing(policy, Deadline.inMillis(LOOKUP_MILLIS)))));
+                        id,
+                        byPolicy.computeIfAbsent(
+                                catalog.policy(stream.options()),
+                                policy -> client.bookies().missing(policy, Deadline.inMillis(LOOKUP_MILLIS)))));
         return missing;
     }
 

@@ -76,7 +76,7 @@ final class CopyMover {
         this.metadata = metadata;
         this.catalog = catalog;
         this.room = room;
-        this.usage = brokers.register("disk-usage", String.class, Usage.class, unused -> {
+        this.usage = brokers.register("disk-usage", String.class, Usage.class, _ -> {
             int settled = auditor.settledPartitions();
             var copyBytes = new HashMap<String, Long>();
             auditor.bytesByEnsemble()
@@ -142,8 +142,9 @@ final class CopyMover {
     private @Nullable DiskBalance balance(Set<String> writable) {
         AllBrokers.Replies<Usage> nodes = usage.ask("", Deadline.in(NodeCopies.ANSWER));
         var copyBytes = new HashMap<String, Long>();
-        nodes.replies().forEach(node -> node.copyBytes()
-                .forEach((bookie, bytes) -> copyBytes.merge(bookie, bytes, Long::sum)));
+        nodes.replies()
+                .forEach(
+                        node -> node.copyBytes().forEach((bookie, bytes) -> copyBytes.merge(bookie, bytes, Long::sum)));
         var disks = new HashMap<String, Disk>();
         for (Usage node : nodes.replies()) {
             String bookie = node.space().bookie();

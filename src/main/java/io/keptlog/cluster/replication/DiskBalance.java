@@ -33,7 +33,11 @@ record DiskBalance(Map<String, Disk> disks) {
      * @param usedBytes once the copies that are deleted or have moved away are gone
      * @param roomBytes what may be written to it now
      */
-    record Disk(long totalBytes, long usedBytes, long roomBytes, @Nullable String rack) {
+    record Disk(
+            long totalBytes,
+            long usedBytes,
+            long roomBytes,
+            @Nullable String rack) {
         double part(long bytes) {
             return (double) bytes / totalBytes;
         }

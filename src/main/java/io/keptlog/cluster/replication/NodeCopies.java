@@ -31,13 +31,14 @@ public record NodeCopies(
     public void start(OwnBookie own) {
         var mover = new CopyMover(auditor, client, metadata, catalog, room, brokers, own);
         auditor.afterRepairs(() -> {
-            own.takeBadCopies().forEach((ledgerId, entries) -> client.badCopies()
-                    .met(ledgerId, new BadCopies.Span(entries.lowerEndpoint(), entries.upperEndpoint())));
+            own.takeBadCopies()
+                    .forEach((ledgerId, entries) -> client.badCopies()
+                            .met(ledgerId, new BadCopies.Span(entries.lowerEndpoint(), entries.upperEndpoint())));
             mover.run();
         });
 
         AllBrokers.Query<String, Lacking> lacking = brokers.register(
-                "lacking-ledgers", String.class, Lacking.class, unused -> new Lacking(auditor.lackingLedgers()));
+                "lacking-ledgers", String.class, Lacking.class, _ -> new Lacking(auditor.lackingLedgers()));
         monitor.countUnderReplicatedWith(() -> {
             var all = new HashMap<String, Long>();
             for (Lacking one : lacking.ask("", Deadline.in(ANSWER)).replies()) {

@@ -204,8 +204,10 @@ public final class ReplicaAuditor implements AutoCloseable {
     private void audit(OwnedPartition partition) {
         yieldToMoves();
         PartitionRef ref = partition.spec().ref();
-        attempt(ref, () -> auditOf(partition)
-                .run(partition, guaranteed.test(ref), noted, Deadline.inMillis(SLICE_MILLIS), this::isStopped));
+        attempt(
+                ref,
+                () -> auditOf(partition)
+                        .run(partition, guaranteed.test(ref), noted, Deadline.inMillis(SLICE_MILLIS), this::isStopped));
     }
 
     /** All partitions share one time slice, so that the next round is not late. The one with the oldest check comes first. */

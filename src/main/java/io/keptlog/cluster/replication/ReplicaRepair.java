@@ -107,7 +107,10 @@ final class ReplicaRepair {
      * @param header of the frame in it; null if there is no good copy
      */
     private record EntryCopies(
-            LedgerReplication ledger, long entryId, Map<String, CopyState> states, @Nullable FrameHeader header) {
+            LedgerReplication ledger,
+            long entryId,
+            Map<String, CopyState> states,
+            @Nullable FrameHeader header) {
         int count(CopyState state) {
             return Collections.frequency(states.values(), state);
         }

@@ -39,9 +39,11 @@ public interface ClockWitnesses extends AutoCloseable {
     /** Asks all at once. */
     static <W> Map<W, Optional<Reading>> askAll(
             Collection<W> witnesses, BiFunction<W, Deadline, Optional<Instant>> timeOf) {
-        var asked = Maps.toMap(witnesses, witness -> CompletableFuture.supplyAsync(
-                        () -> askOne(deadline -> timeOf.apply(witness, deadline)), Thread::startVirtualThread)
-                .completeOnTimeout(Optional.empty(), ANSWER.toMillis(), TimeUnit.MILLISECONDS));
+        var asked = Maps.toMap(
+                witnesses,
+                witness -> CompletableFuture.supplyAsync(
+                                () -> askOne(deadline -> timeOf.apply(witness, deadline)), Thread::startVirtualThread)
+                        .completeOnTimeout(Optional.empty(), ANSWER.toMillis(), TimeUnit.MILLISECONDS));
         return Map.copyOf(Maps.transformValues(asked, CompletableFuture::join));
     }
 

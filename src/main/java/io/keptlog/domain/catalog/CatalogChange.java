@@ -103,7 +103,8 @@ public sealed interface CatalogChange {
      *
      * @param keptSession JWT id of the session that made the change, or null
      */
-    record PasswordChanged(int userId, String passwordHash, @Nullable String keptSession) implements CatalogChange {
+    record PasswordChanged(
+            int userId, String passwordHash, @Nullable String keptSession) implements CatalogChange {
         @Override
         public String toString() {
             return "PasswordChanged[" + userId + "]";
@@ -111,8 +112,10 @@ public sealed interface CatalogChange {
     }
 
     /** @param beforeUpgrade see {@link UserEntry#permissionsBeforeUpgrade}. Only a change that an earlier release has stored has it */
-    record PermissionsChanged(int userId, @Nullable Permissions permissions, @Nullable Permissions beforeUpgrade)
-            implements CatalogChange {
+    record PermissionsChanged(
+            int userId,
+            @Nullable Permissions permissions,
+            @Nullable Permissions beforeUpgrade) implements CatalogChange {
         public PermissionsChanged(int userId, @Nullable Permissions permissions) {
             this(userId, permissions, null);
         }

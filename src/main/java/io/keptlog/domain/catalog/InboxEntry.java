@@ -44,7 +44,10 @@ public record InboxEntry(
 
     /** How a request becomes events. Each has the meaning of the parameter of that name for sending events. */
     public record Settings(
-            @Nullable String keyFrom, @Nullable String idFrom, List<String> keepHeaders, @Nullable String split) {
+            @Nullable String keyFrom,
+            @Nullable String idFrom,
+            List<String> keepHeaders,
+            @Nullable String split) {
         public Settings {
             keepHeaders = List.copyOf(keepHeaders);
         }

@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param streams by stream id; null and an empty map mean the same, but differ in JSON
  */
-public record Permissions(GlobalPermissions global, @Nullable Map<Integer, StreamPermissions> streams) {
+public record Permissions(
+        GlobalPermissions global, @Nullable Map<Integer, StreamPermissions> streams) {
     public Permissions {
         if (global == null) {
             throw new KeptlogException(ErrorCode.BAD_REQUEST, "'permissions.global' is missing.", "permissions.global");

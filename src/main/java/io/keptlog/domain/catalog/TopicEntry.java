@@ -138,8 +138,10 @@ public record TopicEntry(
     /** The carry logs and the result logs of all partitions. */
     public List<PartitionSpec> hiddenSpecs() {
         return Stream.concat(
-                        carrySpecs().stream(), partitions.stream().flatMap(partition -> partition.resultLogs().stream()
-                                .map(results -> resultSpec(partition, results))))
+                        carrySpecs().stream(),
+                        partitions.stream()
+                                .flatMap(partition ->
+                                        partition.resultLogs().stream().map(results -> resultSpec(partition, results))))
                 .toList();
     }
 

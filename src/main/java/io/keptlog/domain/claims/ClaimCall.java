@@ -34,8 +34,12 @@ public sealed interface ClaimCall<R> {
      * @param maxBytes of the payloads; the first message is taken whatever its size
      * @param prefetch further messages, which the worker may never begin
      */
-    record Claim(int userId, int maxMessages, long maxBytes, long leaseMillis, @Nullable Integer prefetch)
-            implements ClaimCall<Grant> {
+    record Claim(
+            int userId,
+            int maxMessages,
+            long maxBytes,
+            long leaseMillis,
+            @Nullable Integer prefetch) implements ClaimCall<Grant> {
         public Claim(int userId, int maxMessages, long maxBytes, long leaseMillis) {
             this(userId, maxMessages, maxBytes, leaseMillis, null);
         }
@@ -67,8 +71,11 @@ public sealed interface ClaimCall<R> {
      * @param leaseMillis counted from now; null for the claim's own lease once more
      * @param progress of some of the claim's jobs; null if there is none
      */
-    record Extend(int userId, long token, @Nullable Long leaseMillis, @Nullable List<JobValue> progress)
-            implements Settling {
+    record Extend(
+            int userId,
+            long token,
+            @Nullable Long leaseMillis,
+            @Nullable List<JobValue> progress) implements Settling {
         public Extend(int userId, long token, @Nullable Long leaseMillis) {
             this(userId, token, leaseMillis, null);
         }
@@ -178,8 +185,11 @@ public sealed interface ClaimCall<R> {
      * @param fill is carried out in the same step, after the rest; null for none
      */
     record Report(
-            Worker worker, List<Entry> outcomes, List<Extend> extensions, List<Long> unanswered, @Nullable Fill fill)
-            implements ClaimCall<Reported> {
+            Worker worker,
+            List<Entry> outcomes,
+            List<Extend> extensions,
+            List<Long> unanswered,
+            @Nullable Fill fill) implements ClaimCall<Reported> {
         public record Entry(long token, JobOutcome outcome) {}
 
         public int userId() {
@@ -258,8 +268,10 @@ public sealed interface ClaimCall<R> {
      * @param message lets the group answer without reading its backlog up to that offset; null if the message is gone
      * @param withResult whether the reply has the result of a job that is done; null from a broker before 0.8.0
      */
-    record FindJob(long offset, @Nullable Message message, @Nullable Boolean withResult)
-            implements ClaimCall<JobStatus> {
+    record FindJob(
+            long offset,
+            @Nullable Message message,
+            @Nullable Boolean withResult) implements ClaimCall<JobStatus> {
         /**
          * @param deliverAtMillis the Unix time for which the message is scheduled, or 0
          * @param batchJobs the number of other jobs in its batch; null unless it is a last job
@@ -540,8 +552,11 @@ public sealed interface ClaimCall<R> {
      * @param task null for the jobs that have none
      * @param beforeOffset null for all jobs. Brokers know it from the format {@code BEGUN_JOBS} on
      */
-    record CancelName(@Nullable String task, String name, boolean dryRun, @Nullable Long beforeOffset)
-            implements ClaimCall<Decided> {
+    record CancelName(
+            @Nullable String task,
+            String name,
+            boolean dryRun,
+            @Nullable Long beforeOffset) implements ClaimCall<Decided> {
         @Override
         public Class<Decided> replyType() {
             return Decided.class;

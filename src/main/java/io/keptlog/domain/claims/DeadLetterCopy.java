@@ -14,7 +14,11 @@ public record DeadLetterCopy(Partition place, long offset) {
      * @param owner the id of the queue there that owns the letter, or {@link #SOURCE}. Null if a release before 0.5.0
      *     made the copy; the queue that the source named at the upgrade counts then
      */
-    public record Partition(int topicId, int partitionId, long incarnation, @Nullable Integer owner) {
+    public record Partition(
+            int topicId,
+            int partitionId,
+            long incarnation,
+            @Nullable Integer owner) {
         public Partition(int topicId, int partitionId, long incarnation) {
             this(topicId, partitionId, incarnation, null);
         }

@@ -11,7 +11,11 @@ import org.jspecify.annotations.Nullable;
  * @param timeMillis Unix time
  * @param worker who has acknowledged the jobs; null if no worker has ended them
  */
-public record Ending(long timeMillis, JobEnd end, List<Run> runs, @Nullable Worker worker) {
+public record Ending(
+        long timeMillis,
+        JobEnd end,
+        List<Run> runs,
+        @Nullable Worker worker) {
 
     /**
      * Consecutive jobs that were all delivered equally often.

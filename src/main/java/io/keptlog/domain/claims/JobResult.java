@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  *     was none
  * @param label null while the result is pending, and if it was logged without one
  */
-public record JobResult(long endedMillis, byte[] json, @Nullable JobLabel label) {
+public record JobResult(
+        long endedMillis, byte[] json, @Nullable JobLabel label) {
     /** Stands for a result that may have expired or been dropped. The job may also never have had one. */
     public static final JobResult GONE = new JobResult(0, new byte[0]);
 

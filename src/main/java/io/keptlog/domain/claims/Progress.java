@@ -41,7 +41,12 @@ public record Progress(
      * @param copy null unless it was moved and retried before
      * @param mark of its last delivery, which tells this death from the job's others
      */
-    public record DeadLetter(long offset, int deliveries, String reason, @Nullable DeadLetterCopy copy, int mark) {}
+    public record DeadLetter(
+            long offset,
+            int deliveries,
+            String reason,
+            @Nullable DeadLetterCopy copy,
+            int mark) {}
 
     /** @param waiting later messages of the same key, as far as the group has looked ahead */
     public record Blocking(long offset, int waiting) {}
@@ -56,5 +61,9 @@ public record Progress(
      * @param holderOffset the oldest retrying job behind which other jobs of its key wait; null if there is none
      */
     public record Backlog(
-            int dueRetries, long dueMillis, long firstOffset, long untouchedOffset, @Nullable Long holderOffset) {}
+            int dueRetries,
+            long dueMillis,
+            long firstOffset,
+            long untouchedOffset,
+            @Nullable Long holderOffset) {}
 }

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param bare the same text, also without the quotes, brackets, punctuation and invisible characters at its ends
  * @param uuid the UUID in the text. It is null if the text has none, or several different ones
  */
-public record PastedId(String asWritten, String bare, @Nullable UUID uuid) {
+public record PastedId(
+        String asWritten, String bare, @Nullable UUID uuid) {
     private static final Pattern WRAPPING =
             Pattern.compile("[\"'`“”‘’„«»()\\[\\]{}<>,;:.\\\\\\p{IsWhite_Space}\u200B\u200E\u200F\u2060\uFEFF]");
     private static final Pattern UUID_TEXT =

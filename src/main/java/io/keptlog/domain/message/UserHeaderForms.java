@@ -28,15 +28,14 @@ public final class UserHeaderForms {
         /** Numbers and booleans become their text. */
         byte[] asText() {
             ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-            Object value =
-                    switch (kind) {
-                        case RAW, STRING -> null;
-                        case BOOL -> bytes[0] != 0;
-                        case INT8, INT16, INT32, INT64, INT128 -> new BigInteger(reversed());
-                        case UINT8, UINT16, UINT32, UINT64, UINT128 -> new BigInteger(1, reversed());
-                        case FLOAT32 -> Float.toString(in.getFloat());
-                        case FLOAT64 -> Double.toString(in.getDouble());
-                    };
+            Object value = switch (kind) {
+                case RAW, STRING -> null;
+                case BOOL -> bytes[0] != 0;
+                case INT8, INT16, INT32, INT64, INT128 -> new BigInteger(reversed());
+                case UINT8, UINT16, UINT32, UINT64, UINT128 -> new BigInteger(1, reversed());
+                case FLOAT32 -> Float.toString(in.getFloat());
+                case FLOAT64 -> Double.toString(in.getDouble());
+            };
             return value == null ? bytes : value.toString().getBytes(US_ASCII);
         }
 

@@ -133,15 +133,14 @@ public final class XmlWriter {
         public void write(char[] chars, int offset, int length) throws IOException {
             int written = offset;
             for (int at = offset; at < offset + length; at++) {
-                String escape =
-                        switch (chars[at]) {
-                            case '&' -> "&amp;";
-                            case '<' -> "&lt;";
-                            case '>' -> "&gt;";
-                            // A parser would read it as a line feed.
-                            case '\r' -> "&#xD;";
-                            default -> FORBIDDEN.matches(chars[at]) ? String.valueOf(REPLACEMENT) : null;
-                        };
+                String escape = switch (chars[at]) {
+                    case '&' -> "&amp;";
+                    case '<' -> "&lt;";
+                    case '>' -> "&gt;";
+                    // A parser would read it as a line feed.
+                    case '\r' -> "&#xD;";
+                    default -> FORBIDDEN.matches(chars[at]) ? String.valueOf(REPLACEMENT) : null;
+                };
                 if (escape != null) {
                     out.write(chars, written, at - written);
                     out.write(escape);

@@ -61,7 +61,13 @@ final class Answers {
 
     /** @param takeBack runs if the part cannot be written */
     @SuppressWarnings("ArrayRecordComponent") // Parts are never compared.
-    record Part(int index, int status, String headerLines, byte[] body, boolean last, @Nullable Runnable takeBack) {
+    record Part(
+            int index,
+            int status,
+            String headerLines,
+            byte[] body,
+            boolean last,
+            @Nullable Runnable takeBack) {
         byte[] head(long millis) {
             return (index + " " + status + " " + body.length + " " + millis + (last ? "\n" : " more\n") + headerLines
                             + "\n")

@@ -18,9 +18,12 @@ final class DeletionExtras {
         String advice = "This request is for the whole stream. For one topic, name it in the path.";
         List<Setting> all = limits(advice);
         all.add(Setting.of("partition_id", advice, value -> false));
-        all.add(Setting.of("topic_id", advice, value -> stream.topics().stream()
-                .allMatch(topic -> value.equals(topic.entry().name())
-                        || value.equals(Integer.toString(topic.entry().id())))));
+        all.add(Setting.of(
+                "topic_id",
+                advice,
+                value -> stream.topics().stream()
+                        .allMatch(topic -> value.equals(topic.entry().name())
+                                || value.equals(Integer.toString(topic.entry().id())))));
         return all;
     }
 

@@ -41,5 +41,6 @@ class OwnedPartitionsController {
                 IntStream.range(0, owned.size()).filter(owned::get).boxed().toList());
     }
 
-    record OwnedPartitions(@Schema(description = "Of the whole topic.") int partitionsCount, List<Integer> owned) {}
+    record OwnedPartitions(
+            @Schema(description = "Of the whole topic.") int partitionsCount, List<Integer> owned) {}
 }

@@ -124,9 +124,11 @@ public class PartitionController {
     }
 
     public record CreatePartitions(
-            @NotNull @Schema(description = "1 to 1000.", example = "2") Long partitionsCount,
+            @NotNull @Schema(description = "1 to 1000.", example = "2")
+            Long partitionsCount,
+
             @Schema(description = "Changes nothing, but gets the same refusal or warning.", example = "false") @Nullable
-                    Boolean dryRun) {}
+            Boolean dryRun) {}
 
     /** Only the incarnation tells anything here; Iggy's clients need all three members. */
     @Schema(
@@ -135,8 +137,12 @@ public class PartitionController {
                     + " history_unavailable if the partition has been purged, or deleted and created again, since.")
     public record ContextBody(
             @NotNull @Schema(example = "7") U64 incarnation,
-            @NotNull @Schema(description = "Always 0.", example = "0") U64 ownerGeneration,
-            @NotNull @Schema(description = "Always 0.", example = "0") U64 metadataOp) {
+
+            @NotNull @Schema(description = "Always 0.", example = "0")
+            U64 ownerGeneration,
+
+            @NotNull @Schema(description = "Always 0.", example = "0")
+            U64 metadataOp) {
         private static final U64 ZERO = new U64(0);
 
         static ContextBody of(PartitionContext context) {
@@ -150,18 +156,26 @@ public class PartitionController {
 
     public record PartitionReply(
             int id,
-            @Schema(description = "Microseconds since the epoch.") U64 createdAt,
+
+            @Schema(description = "Microseconds since the epoch.")
+            U64 createdAt,
+
             int segmentsCount,
-            @Schema(description = "Offset of the newest visible message, or 0 when there is none.") U64 currentOffset,
+
+            @Schema(description = "Offset of the newest visible message, or 0 when there is none.")
+            U64 currentOffset,
+
             @Schema(example = "1.2 MB") String size,
             U64 messagesCount,
+
             @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(
-                            description =
-                                    "Of the jobs that have outlived retention, because they wait or have a result. Absent if there are none. size and messages_count leave them out.",
-                            example = "1.2 MB")
-                    @Nullable
-                    String carriedSize,
+            @Schema(
+                    description =
+                            "Of the jobs that have outlived retention, because they wait or have a result. Absent if there are none. size and messages_count leave them out.",
+                    example = "1.2 MB")
+            @Nullable
+            String carriedSize,
+
             ContextBody context) {
         static PartitionReply of(PartitionView view) {
             return new PartitionReply(

@@ -88,22 +88,35 @@ class RetentionController {
     }
 
     record RetentionReply(
-            @Schema(description = "Microseconds. 18446744073709551615: unlimited.") U64 messageExpiry,
-            @Schema(description = "Bytes. 18446744073709551615: unlimited.") U64 maxTopicSize,
-            @Schema(description = "All messages of the topic.") long messages,
-            @Schema(description = "The messages that are past these limits now.") long due,
+            @Schema(description = "Microseconds. 18446744073709551615: unlimited.")
+            U64 messageExpiry,
+
+            @Schema(description = "Bytes. 18446744073709551615: unlimited.")
+            U64 maxTopicSize,
+
+            @Schema(description = "All messages of the topic.")
+            long messages,
+
+            @Schema(description = "The messages that are past these limits now.")
+            long due,
+
             @Schema(
-                            description = "Those of the due messages that no consumer or group protects. The jobs among"
-                                    + " them that wait or have a result are carried, and stay jobs.")
-                    long deletable,
+                    description = "Those of the due messages that no consumer or group protects. The jobs among"
+                            + " them that wait or have a result are carried, and stay jobs.")
+            long deletable,
+
             List<RetentionPartition> partitions,
+
             @Schema(description = "The IDs of the groups that protect their jobs even without a stored offset.")
-                    List<Integer> protectingGroups,
+            List<Integer> protectingGroups,
+
             @Schema(
-                            description = "The other groups and consumers that lack a stored offset in some partitions."
-                                    + " Retention does not wait for them there.")
-                    List<UnprotectedReader> unprotected,
-            @Schema(description = "Whether there are more unprotected readers than these 100.") boolean more) {
+                    description = "The other groups and consumers that lack a stored offset in some partitions."
+                            + " Retention does not wait for them there.")
+            List<UnprotectedReader> unprotected,
+
+            @Schema(description = "Whether there are more unprotected readers than these 100.")
+            boolean more) {
         static RetentionReply of(TopicEntry topic, TopicOptions limits, Preview preview) {
             return new RetentionReply(
                     new U64(limits.messageExpiryMicros()),
@@ -130,10 +143,15 @@ class RetentionController {
 
     record RetentionPartition(
             int partitionId,
-            @Schema(description = "The offset of the oldest message.") U64 firstOffset,
-            @Schema(description = "The messages before this offset are past the limits.") U64 dueEnd,
+
+            @Schema(description = "The offset of the oldest message.")
+            U64 firstOffset,
+
+            @Schema(description = "The messages before this offset are past the limits.")
+            U64 dueEnd,
+
             @Schema(description = "The 10 slowest of those who protect some of these messages, the slowest first.")
-                    List<RetentionHolder> holders) {
+            List<RetentionHolder> holders) {
         static RetentionPartition of(Partition partition) {
             return new RetentionPartition(
                     partition.id(),
@@ -148,9 +166,15 @@ class RetentionController {
 
     record RetentionHolder(
             long consumerId,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable String consumerName,
-            @Schema(description = "consumer or consumer_group.", example = "consumer") String consumerKind,
-            @Schema(description = "It protects the messages from this offset on.") U64 offset) {
+
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable
+            String consumerName,
+
+            @Schema(description = "consumer or consumer_group.", example = "consumer")
+            String consumerKind,
+
+            @Schema(description = "It protects the messages from this offset on.")
+            U64 offset) {
         static RetentionHolder of(Holder holder) {
             ConsumerKey key = Objects.requireNonNull(holder.consumer());
             return new RetentionHolder(
@@ -163,11 +187,20 @@ class RetentionController {
 
     record UnprotectedReader(
             long consumerId,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable String consumerName,
-            @Schema(description = "consumer or consumer_group.", example = "consumer") String consumerKind,
+
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable
+            String consumerName,
+
+            @Schema(description = "consumer or consumer_group.", example = "consumer")
+            String consumerKind,
+
             int partitionsWithoutOffset,
-            @Schema(description = "The messages in those partitions.") long messages,
-            @Schema(description = "Those of them that retention may delete now.") long deletable) {
+
+            @Schema(description = "The messages in those partitions.")
+            long messages,
+
+            @Schema(description = "Those of them that retention may delete now.")
+            long deletable) {
         static UnprotectedReader of(Unprotected reader) {
             ConsumerKey key = reader.consumer();
             return new UnprotectedReader(

@@ -169,12 +169,17 @@ public class StreamController {
 
     public record StreamReply(
             int id,
-            @Schema(description = "Microseconds since the epoch.") U64 createdAt,
+
+            @Schema(description = "Microseconds since the epoch.")
+            U64 createdAt,
+
             @Schema(example = "orders") String name,
             @Schema(example = "1.2 MB") String size,
             U64 messagesCount,
             int topicsCount,
-            @Schema(description = "Options that were set, by key.") Map<String, OptionReply> options) {
+
+            @Schema(description = "Options that were set, by key.")
+            Map<String, OptionReply> options) {
         public static StreamReply of(StreamView view) {
             return new StreamReply(
                     view.entry().id(),
@@ -190,9 +195,10 @@ public class StreamController {
     public record StreamDetailsReply(
             @JsonUnwrapped StreamReply stream,
             List<TopicReply> topics,
+
             @JsonInclude(JsonInclude.Include.NON_EMPTY)
-                    @Schema(description = "Only in a cluster: the drawbacks of the quorum policy.")
-                    List<String> warnings) {
+            @Schema(description = "Only in a cluster: the drawbacks of the quorum policy.")
+            List<String> warnings) {
         public static StreamDetailsReply of(StreamView view, List<String> warnings) {
             return new StreamDetailsReply(StreamReply.of(view), LazyList.of(view.topics(), TopicReply::of), warnings);
         }
@@ -201,7 +207,8 @@ public class StreamController {
     @Schema(description = "A stream's name and options. On a single node, streams have no options.")
     public record StreamRequest(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "orders")
-                    String name,
+            String name,
+
             @Schema(example = "{}") @Nullable Map<String, @NotNull OptionText> options) {}
 
     @Schema(
@@ -211,10 +218,13 @@ public class StreamController {
     @SentByIggy("stream_id")
     public record UpdateStream(
             @Schema(example = "orders") @Nullable String name,
+
             @Schema(description = "The same options once more, for older clients.", example = "{}") @Nullable
-                    Map<String, @NotNull OptionText> options,
+            Map<String, @NotNull OptionText> options,
+
             @Schema(description = "Keys of options that return to the server's default.", example = "[]") @Nullable
-                    Set<@NotNull String> reset,
+            Set<@NotNull String> reset,
+
             @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable OptionText> others) {
         Map<String, String> allOptions() {
             Map<String, String> all = OptionText.texts(others);

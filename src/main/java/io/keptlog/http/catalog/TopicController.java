@@ -221,25 +221,31 @@ public class TopicController {
     @SentByIggy("replication_factor")
     public record CreateTopic(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "events")
-                    String name,
-            @Schema(description = "0 to 1000. Default 1.", example = "1") @Nullable Long partitionsCount,
-            @Schema(description = NOT_COMPRESSED, example = "none") @Nullable String compressionAlgorithm,
+            String name,
+
+            @Schema(description = "0 to 1000. Default 1.", example = "1") @Nullable
+            Long partitionsCount,
+
+            @Schema(description = NOT_COMPRESSED, example = "none") @Nullable
+            String compressionAlgorithm,
+
             @Schema(
-                            description = "Retention in microseconds. 0: the server's default. 18446744073709551615:"
-                                    + " unlimited.",
-                            example = "0")
-                    @Nullable
-                    U64 messageExpiry,
+                    description =
+                            "Retention in microseconds. 0: the server's default. 18446744073709551615:" + " unlimited.",
+                    example = "0")
+            @Nullable
+            U64 messageExpiry,
+
             @Schema(description = "Bytes. 0: the server's default. 18446744073709551615: unlimited.", example = "0")
-                    @Nullable
-                    U64 maxTopicSize,
+            @Nullable
+            U64 maxTopicSize,
+
             @Schema(
-                            description =
-                                    "Options by key; see GET /options/topic. They take precedence over the members"
-                                            + " above.",
-                            example = "{\"durability\": \"persisted\", \"segment_size\": \"128 MiB\"}")
-                    @Nullable
-                    Map<String, @NotNull OptionText> options) {
+                    description =
+                            "Options by key; see GET /options/topic. They take precedence over the members" + " above.",
+                    example = "{\"durability\": \"persisted\", \"segment_size\": \"128 MiB\"}")
+            @Nullable
+            Map<String, @NotNull OptionText> options) {
         public TopicSettings settings() {
             Map<String, String> members = new HashMap<>();
             if (compressionAlgorithm != null) {
@@ -257,10 +263,12 @@ public class TopicController {
 
     public record TopicDetailsReply(
             @JsonUnwrapped TopicReply topic,
+
             @Schema(
-                            description =
-                                    "Microseconds. How far back retries are recognised: idempotency_window, or less if memory was short.")
-                    U64 idempotencyReach,
+                    description =
+                            "Microseconds. How far back retries are recognised: idempotency_window, or less if memory was short.")
+            U64 idempotencyReach,
+
             List<PartitionReply> partitions) {
         public static TopicDetailsReply of(TopicView view, InstantSource clock) {
             return new TopicDetailsReply(
@@ -275,16 +283,23 @@ public class TopicController {
     @SentByIggy({"stream_id", "topic_id", "partitions_count", "replication_factor"})
     public record UpdateTopic(
             @Schema(example = "events") @Nullable String name,
-            @Schema(description = NOT_COMPRESSED, example = "none") @Nullable String compressionAlgorithm,
+
+            @Schema(description = NOT_COMPRESSED, example = "none") @Nullable
+            String compressionAlgorithm,
+
             @Schema(description = "Microseconds or a time. 0: the server's default.", example = "604800000000")
-                    @Nullable
-                    OptionText messageExpiry,
+            @Nullable
+            OptionText messageExpiry,
+
             @Schema(description = "Bytes or a size. 0: the server's default.", example = "10737418240") @Nullable
-                    OptionText maxTopicSize,
+            OptionText maxTopicSize,
+
             @Schema(description = "The same options once more, for older clients.", example = "{}") @Nullable
-                    Map<String, @NotNull OptionText> options,
+            Map<String, @NotNull OptionText> options,
+
             @Schema(description = "Keys of options that return to their default.", example = "[]") @Nullable
-                    Set<@NotNull String> reset,
+            Set<@NotNull String> reset,
+
             @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable OptionText> others) {
         /** @throws KeptlogException INVALID_COMMAND: there is nothing to change */
         public TopicSettings settings() {
@@ -310,14 +325,18 @@ public class TopicController {
     @Schema(description = "The value in effect, and whether a client set it.")
     public record OptionReply(
             @Schema(example = "persisted") String value,
-            @Schema(description = "string, bool, uint32 or uint64.", example = "string") String kind,
+
+            @Schema(description = "string, bool, uint32 or uint64.", example = "string")
+            String kind,
+
             boolean explicit,
+
             @Schema(
-                            description =
-                                    "Only for an option of a group that a worker's code or a definitions file has set: code or file.")
-                    @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Nullable
-                    String declaredBy) {
+                    description =
+                            "Only for an option of a group that a worker's code or a definitions file has set: code or file.")
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+            @Nullable
+            String declaredBy) {
         /** By key, in the order of GET /options. */
         public static Map<String, OptionReply> of(List<OptionValue> options) {
             Map<String, OptionReply> replies = new LinkedHashMap<>();
@@ -329,26 +348,43 @@ public class TopicController {
 
     public record TopicReply(
             int id,
-            @Schema(description = "Microseconds since the epoch.") U64 createdAt,
+
+            @Schema(description = "Microseconds since the epoch.")
+            U64 createdAt,
+
             @Schema(example = "events") String name,
-            @Schema(description = "As stored.", example = "1.2 MB") String size,
+
+            @Schema(description = "As stored.", example = "1.2 MB")
+            String size,
+
             @Schema(description = "What the size would be without stored_compression.", example = "1.2 MB")
-                    String originalSize,
-            @Schema(description = "Retention in microseconds. 18446744073709551615: unlimited.") U64 messageExpiry,
+            String originalSize,
+
+            @Schema(description = "Retention in microseconds. 18446744073709551615: unlimited.")
+            U64 messageExpiry,
+
             @Schema(example = "none") String compressionAlgorithm,
-            @Schema(description = "Bytes. 18446744073709551615: unlimited.") U64 maxTopicSize,
+
+            @Schema(description = "Bytes. 18446744073709551615: unlimited.")
+            U64 maxTopicSize,
+
             @Schema(description = "Copies of each message: 1 on a single node, the stream's write_quorum in a cluster.")
-                    int replicationFactor,
+            int replicationFactor,
+
             U64 messagesCount,
+
             @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(
-                            description =
-                                    "Of the jobs that have outlived retention, because they wait or have a result. Absent if there are none. size and messages_count leave them out.",
-                            example = "1.2 MB")
-                    @Nullable
-                    String carriedSize,
+            @Schema(
+                    description =
+                            "Of the jobs that have outlived retention, because they wait or have a result. Absent if there are none. size and messages_count leave them out.",
+                    example = "1.2 MB")
+            @Nullable
+            String carriedSize,
+
             int partitionsCount,
-            @Schema(description = "All options in effect, by key.") Map<String, OptionReply> options) {
+
+            @Schema(description = "All options in effect, by key.")
+            Map<String, OptionReply> options) {
         public static TopicReply of(TopicView view) {
             return new TopicReply(
                     view.entry().id(),

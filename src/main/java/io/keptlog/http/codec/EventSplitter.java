@@ -75,7 +75,7 @@ final class EventSplitter {
 
     void single(byte[] body, int length) {
         if (form.hasPointer()) {
-            var unused = isJson(body, length);
+            var _ = isJson(body, length);
         }
         add(keyed(form.shared()), body, 0, length);
     }
@@ -265,7 +265,7 @@ final class EventSplitter {
 
     private void addParsed(EventAttributes attributes, byte[] payload, int from, int length) {
         if (form.hasPointer()) {
-            var unused = isJson(alone(payload, from, length), length);
+            var _ = isJson(alone(payload, from, length), length);
         }
         EventAttributes keyed;
         try {

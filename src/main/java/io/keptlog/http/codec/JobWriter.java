@@ -74,7 +74,7 @@ public final class JobWriter {
 
     private static void jobs(JobService.Part part, EventJson json, ReplyBuffer buffer) throws IOException {
         int[] next = {0};
-        List<Gap> unused = part.messages().forEach((index, message, attributes) -> {
+        List<Gap> _ = part.messages().forEach((index, message, attributes) -> {
             goneJobs(part, next[0], index, json, buffer);
             json.open(part.partitionId(), part.jobs().get(index).offset(), message, attributes);
             describeMessage(message, attributes, part.sourceQueue().apply(attributes), json, buffer);
@@ -181,7 +181,7 @@ public final class JobWriter {
 
     private static void answers(List<Answer> run, View view, EventJson json, ReplyBuffer buffer) throws IOException {
         int[] next = {0};
-        List<Gap> unused = JobMessages.joined(
+        List<Gap> _ = JobMessages.joined(
                         run.stream().map(one -> one.report.job().messages()).toList())
                 .forEach((index, message, attributes) -> {
                     goneAnswers(run, next[0], index, view, json, buffer);

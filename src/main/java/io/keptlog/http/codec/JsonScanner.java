@@ -434,17 +434,16 @@ final class JsonScanner {
         }
 
         private int escape(byte[] bytes, int at, JsonScanner scanner) {
-            int simple =
-                    switch (bytes[at + 1]) {
-                        case '"', '\\', '/' -> bytes[at + 1];
-                        case 'b' -> '\b';
-                        case 'f' -> '\f';
-                        case 'n' -> '\n';
-                        case 'r' -> '\r';
-                        case 't' -> '\t';
-                        case 'u' -> -1;
-                        default -> throw scanner.notJson(at + 1, "unknown escape sequence");
-                    };
+            int simple = switch (bytes[at + 1]) {
+                case '"', '\\', '/' -> bytes[at + 1];
+                case 'b' -> '\b';
+                case 'f' -> '\f';
+                case 'n' -> '\n';
+                case 'r' -> '\r';
+                case 't' -> '\t';
+                case 'u' -> -1;
+                default -> throw scanner.notJson(at + 1, "unknown escape sequence");
+            };
             if (simple >= 0) {
                 put(simple);
                 return at + 2;

@@ -213,8 +213,10 @@ public final class ProduceCodec {
      * @param extras null unless a JSON body has members without an effect
      */
     public record ProduceBody(
-            Partitioning partitioning, MessageBatch batch, BatchBuilder owner, @Nullable ExtraMembers extras)
-            implements AutoCloseable {
+            Partitioning partitioning,
+            MessageBatch batch,
+            BatchBuilder owner,
+            @Nullable ExtraMembers extras) implements AutoCloseable {
         @Override
         public void close() {
             owner.close();

@@ -112,25 +112,29 @@ public class DeclarationController {
     @Schema(example = "{\"options\": {\"lease\": \"1m\"}}")
     record Declare(
             @Nullable
-                    @Schema(
-                            description =
-                                    "A worker says start, and then repeat with the User-Agent of its claims. The default is once, which drops nothing.",
-                            allowableValues = {"once", "start", "repeat"})
-                    String mode,
+            @Schema(
+                    description =
+                            "A worker says start, and then repeat with the User-Agent of its claims. The default is once, which drops nothing.",
+                    allowableValues = {"once", "start", "repeat"})
+            String mode,
+
             @Nullable @Schema(description = "The options that the code names. start is ignored.")
-                    Map<String, @Nullable OptionText> options,
+            Map<String, @Nullable OptionText> options,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "A task worker's tasks by name. With this member, a queue gets the defaults of the task libraries that nobody has set.")
-                    Map<String, @Nullable DeclaredTask> tasks,
+            @Schema(
+                    description =
+                            "A task worker's tasks by name. With this member, a queue gets the defaults of the task libraries that nobody has set.")
+            Map<String, @Nullable DeclaredTask> tasks,
+
             @Nullable @Schema(description = "A worker's schedules by name, at most 1,000.")
-                    Map<String, @Nullable DeclaredSchedule> schedules,
+            Map<String, @Nullable DeclaredSchedule> schedules,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "For the mode once: changes nothing, and lists the options that differ, whoever may change them.")
-                    Boolean dryRun) {
+            @Schema(
+                    description =
+                            "For the mode once: changes nothing, and lists the options that differ, whoever may change them.")
+            Boolean dryRun) {
         Declaration declaration() {
             Mode chosen = Stream.of(Mode.values())
                     .filter(one -> WireValues.word(one).equals(Objects.requireNonNullElse(mode, "once")))
@@ -171,8 +175,11 @@ public class DeclarationController {
     }
 
     record DeclaredTask(
-            @Nullable @Schema(description = "The task's own limit of tries.") Integer maxDeliveries,
-            @Nullable @Schema(description = "Whether it has a hook, which needs one more delivery.") Boolean onDead) {
+            @Nullable @Schema(description = "The task's own limit of tries.")
+            Integer maxDeliveries,
+
+            @Nullable @Schema(description = "Whether it has a hook, which needs one more delivery.")
+            Boolean onDead) {
         Declaration.Task task() {
             if (maxDeliveries != null && (maxDeliveries < 1 || maxDeliveries == Integer.MAX_VALUE)) {
                 throw invalid(
@@ -216,14 +223,20 @@ public class DeclarationController {
 
     record Declared(
             List<DeclaredChange> changes,
-            @Schema(description = "Sentences for the program's log.") List<String> warnings,
-            @Schema(description = "All options of the group, as they are now.") Map<String, String> options,
+
+            @Schema(description = "Sentences for the program's log.")
+            List<String> warnings,
+
+            @Schema(description = "All options of the group, as they are now.")
+            Map<String, String> options,
+
             @Schema(
-                            description =
-                                    "The max_deliveries and backoff that the group does not enforce. The worker uses them for each task without its own.")
-                    Map<String, String> taskDefaults,
+                    description =
+                            "The max_deliveries and backoff that the group does not enforce. The worker uses them for each task without its own.")
+            Map<String, String> taskDefaults,
+
             @Schema(description = "A worker repeats its declaration after this time.", example = "15s")
-                    String repeatAfter) {
+            String repeatAfter) {
         static Declared of(Declaration.Result result) {
             return new Declared(
                     result.changes().stream()
@@ -238,10 +251,16 @@ public class DeclarationController {
     }
 
     record DeclaredChange(
-            @Schema(allowableValues = {"option", "schedule"}) String kind,
+            @Schema(allowableValues = {"option", "schedule"})
+            String kind,
+
             String name,
+
             @Schema(description = "An option's value before. For a schedule: running, paused, or empty for none.")
-                    String from,
+            String from,
+
             @Schema(description = "The same afterwards.") String to,
-            @Schema(description = "A sentence for the program's log.") String text) {}
+
+            @Schema(description = "A sentence for the program's log.")
+            String text) {}
 }

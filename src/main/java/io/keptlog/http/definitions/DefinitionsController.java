@@ -134,19 +134,24 @@ class DefinitionsController {
 
     @Schema(example = "{\"text\": \"streams: {shop: {queues: {mails: {lease: 60s}}}}\", \"dry_run\": true}")
     record ApplyDefinitions(
-            @NotNull @Schema(description = "The file, in YAML or JSON.", example = "streams: {shop: {}}") String text,
+            @NotNull @Schema(description = "The file, in YAML or JSON.", example = "streams: {shop: {}}")
+            String text,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "The value of each reference in the file, by the text between its braces without a default. The server looks up none itself.")
-                    Map<String, String> variables,
+            @Schema(
+                    description =
+                            "The value of each reference in the file, by the text between its braces without a default. The server looks up none itself.")
+            Map<String, String> variables,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "The machine and the path of the file, which help to recognise one that has no name. The server reads nothing from there.",
-                            example = "laptop:/srv/shop/keptlog.yaml")
-                    String location,
-            @Nullable @Schema(description = "Only reports the changes.") Boolean dryRun) {
+            @Schema(
+                    description =
+                            "The machine and the path of the file, which help to recognise one that has no name. The server reads nothing from there.",
+                    example = "laptop:/srv/shop/keptlog.yaml")
+            String location,
+
+            @Nullable @Schema(description = "Only reports the changes.")
+            Boolean dryRun) {
         @Override
         public String toString() {
             return "ApplyDefinitions";
@@ -155,24 +160,36 @@ class DefinitionsController {
 
     record ExportedDefinitions(
             @Schema(description = "The file.") String text,
+
             @Schema(description = "What the file lacks, and why a new server would refuse it.")
-                    List<String> warnings) {}
+            List<String> warnings) {}
 
     record DefinitionsOutcome(
             List<DefinitionChange> changes,
+
             @Schema(description = "These exist although the file does not name them, and stay as they are.")
-                    List<UndeclaredResource> undeclared,
+            List<UndeclaredResource> undeclared,
+
             List<String> warnings) {}
 
     record DefinitionChange(
             @Schema(description = "create, update, or delete for a token or an access key that a list has dropped.")
-                    String action,
-            @Schema(
-                            description =
-                                    "stream, topic, group, queue, sns_topic, subscription, inbox, schedule, user, access_key or token.")
-                    String kind,
-            @Schema(description = "With the names of its parents, such as shop/orders/billing.") String name,
-            @Schema(description = "The differences, for people to read.") List<String> details) {}
+            String action,
 
-    record UndeclaredResource(@Schema(description = "As for a change, or option.") String kind, String name) {}
+            @Schema(
+                    description =
+                            "stream, topic, group, queue, sns_topic, subscription, inbox, schedule, user, access_key or token.")
+            String kind,
+
+            @Schema(description = "With the names of its parents, such as shop/orders/billing.")
+            String name,
+
+            @Schema(description = "The differences, for people to read.")
+            List<String> details) {}
+
+    record UndeclaredResource(
+            @Schema(description = "As for a change, or option.")
+            String kind,
+
+            String name) {}
 }

@@ -152,7 +152,8 @@ final class AdmissionFilter extends HttpFilter {
     }
 
     /** A request whose body is limited while it is read, and its share of the memory for bodies; null if it needs none. */
-    private record Admitted(HttpServletRequest request, @Nullable Closeable share) implements Closeable {
+    private record Admitted(
+            HttpServletRequest request, @Nullable Closeable share) implements Closeable {
         @Override
         public void close() throws IOException {
             if (share != null) {

@@ -220,10 +220,12 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
                 .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .withCoercionConfig(
-                        LogicalType.Enum, c -> c.setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
+                        LogicalType.Enum,
+                        c -> c.setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
                                 .setCoercion(CoercionInputShape.EmptyString, CoercionAction.Fail))
                 .withCoercionConfig(
-                        LogicalType.Textual, c -> c.setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
+                        LogicalType.Textual,
+                        c -> c.setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
                                 .setCoercion(CoercionInputShape.Float, CoercionAction.Fail)
                                 .setCoercion(CoercionInputShape.Boolean, CoercionAction.Fail));
     }
@@ -280,7 +282,7 @@ public class EdgeConfiguration implements WebMvcConfigurer {
                 throws IOException {
             byte[] body = message.getBody().readAllBytes();
             try {
-                var unused = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(body));
+                var _ = StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(body));
             } catch (CharacterCodingException e) {
                 throw new KeptlogException(ErrorCode.INVALID_FORMAT, "The body is not valid UTF-8.");
             }

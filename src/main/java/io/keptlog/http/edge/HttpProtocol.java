@@ -206,7 +206,7 @@ public final class HttpProtocol extends Http11NioProtocol {
         /** Parses nothing, and waits for nothing. */
         private SocketState refuse(SocketWrapperBase<?> socket) throws IOException {
             // Closing a connection with unread bytes resets it, and the client may lose the reply.
-            var unused = socket.read(false, ByteBuffer.allocate(ConnectionMemory.SOCKET_READ_BYTES));
+            var _ = socket.read(false, ByteBuffer.allocate(ConnectionMemory.SOCKET_READ_BYTES));
             byte[] body = ErrorWriter.toJson(KeptlogException.retryable(
                     ErrorCode.SERVER_BUSY, "The server has no memory left for another request; retry in 1 s.", 1));
             byte[] head =

@@ -104,7 +104,7 @@ final class RequestCallerCheck implements CallerCheck, BoundedRequest.Watch {
 
     @Override
     public void now() {
-        long unusedRevision = catalog.applyAsLong(CatalogLease.PATIENCE);
+        long _ = catalog.applyAsLong(CatalogLease.PATIENCE);
         check(permission);
     }
 
@@ -123,7 +123,7 @@ final class RequestCallerCheck implements CallerCheck, BoundedRequest.Watch {
         }
         long latest = catalog.applyAsLong(Duration.ofNanos(Math.max(REFRESH_NANOS, deadline.remainingNanos())));
         if (onNewerCatalog != null) {
-            long unusedRevision = catchUp(latest);
+            long _ = catchUp(latest);
         } else {
             check(permission);
             checkedNanos = System.nanoTime();

@@ -118,7 +118,7 @@ public final class TrustedProxies {
         @Override
         public void invoke(Request request, Response response) throws IOException, ServletException {
             try {
-                var unused = InetAddress.ofLiteral(request.getRemoteAddr());
+                var _ = InetAddress.ofLiteral(request.getRemoteAddr());
             } catch (IllegalArgumentException e) {
                 request.setRemoteAddr(request.getPeerAddr());
                 request.setRemoteHost(request.getPeerAddr());

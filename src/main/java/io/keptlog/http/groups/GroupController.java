@@ -304,57 +304,65 @@ public class GroupController {
 
     public record CreateGroup(
             @NotNull @Schema(description = "1 to 255 bytes of UTF-8, without control characters.", example = "billing")
-                    String name,
+            String name,
+
             @Schema(description = GroupOptions.SUMMARY, example = "{\"lease\": \"1m\", \"max_deliveries\": 5}")
-                    @Nullable
-                    Map<String, @Nullable OptionText> options,
+            @Nullable
+            Map<String, @Nullable OptionText> options,
+
             @Schema(
-                            description =
-                                    "Whether retention keeps the group's unfinished jobs from its creation on. A group with options always does"
-                                            + " that, and any other one from its first claim.",
-                            example = "true")
-                    @Nullable
-                    Boolean protectsJobs,
+                    description =
+                            "Whether retention keeps the group's unfinished jobs from its creation on. A group with options always does"
+                                    + " that, and any other one from its first claim.",
+                    example = "true")
+            @Nullable
+            Boolean protectsJobs,
+
             @Schema(
-                            description =
-                                    "True if a worker or a reader creates the group only because it is missing. That gets 404 on a topic that was"
-                                            + " made for a queue, where a misspelled name would run the finished jobs again.",
-                            example = "false")
-                    @Nullable
-                    Boolean implicit) {}
+                    description =
+                            "True if a worker or a reader creates the group only because it is missing. That gets 404 on a topic that was"
+                                    + " made for a queue, where a misspelled name would run the finished jobs again.",
+                    example = "false")
+            @Nullable
+            Boolean implicit) {}
 
     public record UpdateGroup(
             @Schema(
-                            description = GroupOptions.SUMMARY + " Null returns an option to its default.",
-                            example = "{\"paused\": false}")
-                    @Nullable
-                    Map<String, @Nullable OptionText> options,
+                    description = GroupOptions.SUMMARY + " Null returns an option to its default.",
+                    example = "{\"paused\": false}")
+            @Nullable
+            Map<String, @Nullable OptionText> options,
+
             @Schema(description = "Keys of options that return to their default.", example = "[]") @Nullable
-                    Set<String> reset) {}
+            Set<String> reset) {}
 
     public record PauseGroup(
             @Schema(
-                            description = "A duration with its unit, at most 1d.",
-                            example = "30s",
-                            requiredMode = Schema.RequiredMode.REQUIRED)
-                    @Nullable
-                    String duration) {}
+                    description = "A duration with its unit, at most 1d.",
+                    example = "30s",
+                    requiredMode = Schema.RequiredMode.REQUIRED)
+            @Nullable
+            String duration) {}
 
-    public record PausedReply(@Schema(description = "When the pause ends.", format = "date-time") String pausedUntil) {}
+    public record PausedReply(
+            @Schema(description = "When the pause ends.", format = "date-time")
+            String pausedUntil) {}
 
     public record ResetGroup(
             @Schema(
-                            description = "first, an RFC 3339 time, or a duration ago such as 15m.",
-                            example = "first",
-                            requiredMode = Schema.RequiredMode.REQUIRED)
-                    @Nullable
-                    String to,
+                    description = "first, an RFC 3339 time, or a duration ago such as 15m.",
+                    example = "first",
+                    requiredMode = Schema.RequiredMode.REQUIRED)
+            @Nullable
+            String to,
+
             @Schema(
-                            description =
-                                    "Whether skipped and cancelled jobs run too, and those whose end the group has forgotten.",
-                            example = "false")
-                    @Nullable
-                    Boolean includeSkipped,
+                    description =
+                            "Whether skipped and cancelled jobs run too, and those whose end the group has forgotten.",
+                    example = "false")
+            @Nullable
+            Boolean includeSkipped,
+
             @Schema(description = "Changes nothing, but is refused if the reset would be.", example = "false") @Nullable
-                    Boolean dryRun) {}
+            Boolean dryRun) {}
 }

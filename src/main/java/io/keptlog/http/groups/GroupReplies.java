@@ -37,12 +37,24 @@ final class GroupReplies {
                     "What has become of the jobs since the group was last reset. The other members add up to given.")
     public record BalanceReply(
             long given,
-            @Schema(description = "Acknowledged by a worker.") long done,
-            @Schema(description = "Skipped by an operator, or by on_dead_letter.") long skipped,
-            @Schema(description = "Purged, or deleted in their dead letter queue.") long discarded,
-            @Schema(description = "Moved to another queue, or left to it.") long handedOver,
-            @Schema(description = "Including the losses that were cleared.") long lost,
-            @Schema(description = "Not finished, including scheduled jobs and dead letters.") long open) {
+
+            @Schema(description = "Acknowledged by a worker.")
+            long done,
+
+            @Schema(description = "Skipped by an operator, or by on_dead_letter.")
+            long skipped,
+
+            @Schema(description = "Purged, or deleted in their dead letter queue.")
+            long discarded,
+
+            @Schema(description = "Moved to another queue, or left to it.")
+            long handedOver,
+
+            @Schema(description = "Including the losses that were cleared.")
+            long lost,
+
+            @Schema(description = "Not finished, including scheduled jobs and dead letters.")
+            long open) {
         static BalanceReply of(Balance one) {
             return new BalanceReply(
                     one.given(), one.done(), one.skipped(), one.discarded(), one.handedOver(), one.lost(), one.open());
@@ -50,31 +62,58 @@ final class GroupReplies {
     }
 
     public record ClaimCounts(
-            @Schema(description = "Jobs that are due, have not been tried, and only wait for a worker.") long ready,
+            @Schema(description = "Jobs that are due, have not been tried, and only wait for a worker.")
+            long ready,
+
             @Schema(description = "Retrying jobs whose pause is over, so that they wait for a worker too.")
-                    long dueRetries,
-            @Schema(description = "How long the oldest ready job or due retry has waited.") double readyAgeSeconds,
+            long dueRetries,
+
+            @Schema(description = "How long the oldest ready job or due retry has waited.")
+            double readyAgeSeconds,
+
             long openClaims,
-            @Schema(description = "Messages in the open claims.") long claimed,
-            @Schema(description = "Messages that have failed and will come again.") long retrying,
-            @Schema(description = "Since the group was last reset.") long deadLetters,
-            @Schema(description = "Dead letters that are still in their partition.") long blocked,
+
+            @Schema(description = "Messages in the open claims.")
+            long claimed,
+
+            @Schema(description = "Messages that have failed and will come again.")
+            long retrying,
+
+            @Schema(description = "Since the group was last reset.")
+            long deadLetters,
+
+            @Schema(description = "Dead letters that are still in their partition.")
+            long blocked,
+
             @Schema(description = "Messages that were deleted or damaged before the group had finished them.")
-                    long lost,
-            @Schema(description = "Jobs that have never been due. They are not lag.") long scheduled,
+            long lost,
+
+            @Schema(description = "Jobs that have never been due. They are not lag.")
+            long scheduled,
+
             @Schema(description = "Jobs behind an earlier one of their key that is dead or retrying, or of their name.")
-                    long held,
+            long held,
+
             @Schema(description = "Dead letters that nobody has retried or skipped, including the moved ones.")
-                    long dead,
-            @Schema(description = "Acknowledged messages since the group was last reset.") long done,
+            long dead,
+
+            @Schema(description = "Acknowledged messages since the group was last reset.")
+            long done,
+
             @Schema(
-                            description =
-                                    "Deliveries that ended in a retry, a dead letter or an expired lease, in the same time.")
-                    long failed,
-            @Schema(description = "Whether there is a hindrance in a partition.") boolean hindered,
-            @Schema(description = "Whether jobs wait for a limit of the group or of their key.") boolean atLimit,
+                    description =
+                            "Deliveries that ended in a retry, a dead letter or an expired lease, in the same time.")
+            long failed,
+
+            @Schema(description = "Whether there is a hindrance in a partition.")
+            boolean hindered,
+
+            @Schema(description = "Whether jobs wait for a limit of the group or of their key.")
+            boolean atLimit,
+
             @Schema(description = "Those of the ready jobs and due retries that wait for the limit of their key.")
-                    long limited,
+            long limited,
+
             BalanceReply balance) {
         static ClaimCounts of(Lag lag) {
             return new ClaimCounts(
@@ -105,25 +144,33 @@ final class GroupReplies {
             @Schema(example = "billing") String name,
             int partitionsCount,
             int membersCount,
-            @Schema(description = "All options in effect, by key.") Map<String, OptionReply> options,
+
+            @Schema(description = "All options in effect, by key.")
+            Map<String, OptionReply> options,
+
             boolean paused,
+
             @Schema(
-                            description = "Why the group has paused itself; otherwise null.",
-                            types = {"string", "null"})
-                    @Nullable
-                    String pauseReason,
+                    description = "Why the group has paused itself; otherwise null.",
+                    types = {"string", "null"})
+            @Nullable
+            String pauseReason,
+
             @Schema(
-                            description = "When the group's pause for a time ends; null if it has none now.",
-                            types = {"string", "null"},
-                            format = "date-time")
-                    @Nullable
-                    String pausedUntil,
+                    description = "When the group's pause for a time ends; null if it has none now.",
+                    types = {"string", "null"},
+                    format = "date-time")
+            @Nullable
+            String pausedUntil,
+
             @Schema(
-                            description =
-                                    "Whether a client may store its offset. False for a queue, and for a group that has claimed.")
-                    boolean takesOffsets,
+                    description =
+                            "Whether a client may store its offset. False for a queue, and for a group that has claimed.")
+            boolean takesOffsets,
+
             @Schema(description = "The problems that need attention. Empty if all is well.")
-                    List<FindingReply> attention,
+            List<FindingReply> attention,
+
             @JsonUnwrapped LagReply lag,
             @JsonUnwrapped ClaimCounts claims) {
         static GroupReply of(GroupLag one, Check attention) {
@@ -152,16 +199,19 @@ final class GroupReplies {
             @JsonUnwrapped GroupReply group,
             List<Member> members,
             List<GroupPartition> partitions,
+
             @Schema(description = "Dead letters that are still in their partition: at most 10 of each, and 100 in all.")
-                    List<BlockedMessage> blockedMessages,
+            List<BlockedMessage> blockedMessages,
+
             @Schema(
-                            description =
-                                    "The messages behind which most others wait: at most 10 of each partition, and 100 in all.")
-                    List<BlockingKey> blockingKeys,
+                    description =
+                            "The messages behind which most others wait: at most 10 of each partition, and 100 in all.")
+            List<BlockingKey> blockingKeys,
+
             @Schema(
-                            description =
-                                    "The keys at their limit, each with its oldest waiting job: at most 10 of each partition, and 100 in all.")
-                    List<BlockingKey> limitedKeys) {
+                    description =
+                            "The keys at their limit, each with its oldest waiting job: at most 10 of each partition, and 100 in all.")
+            List<BlockingKey> limitedKeys) {
         public record Member(int id, int partitionsCount, List<Integer> partitions) {}
 
         static GroupDetailsReply of(GroupDetails details, Check attention) {
@@ -195,27 +245,31 @@ final class GroupReplies {
 
     public record GroupPartition(
             int partitionId,
+
             @Schema(
-                            description = "The last offset with no unfinished message before it, or null.",
-                            types = {"integer", "null"})
-                    @Nullable
-                    Long storedOffset,
+                    description = "The last offset with no unfinished message before it, or null.",
+                    types = {"integer", "null"})
+            @Nullable
+            Long storedOffset,
+
             @JsonUnwrapped LagReply lag,
             @JsonUnwrapped ClaimCounts claims,
+
             @Schema(
-                            description =
-                                    "Why the group does not get on here, or why nothing is known; otherwise null.",
-                            types = {"string", "null"})
-                    @Nullable
-                    String hindrance,
+                    description = "Why the group does not get on here, or why nothing is known; otherwise null.",
+                    types = {"string", "null"})
+            @Nullable
+            String hindrance,
+
             @Schema(
-                            description =
-                                    "What the group keeps here beyond the topic's limits, and how to free that space; otherwise null.",
-                            types = {"string", "null"})
-                    @Nullable
-                    String retentionHold,
+                    description =
+                            "What the group keeps here beyond the topic's limits, and how to free that space; otherwise null.",
+                    types = {"string", "null"})
+            @Nullable
+            String retentionHold,
+
             @Schema(description = "Whether messages wait for the group's delay, and not for a later time of their own.")
-                    boolean waitsForDelay) {
+            boolean waitsForDelay) {
         static GroupPartition of(Standing one) {
             return new GroupPartition(
                     one.partitionId(),
@@ -231,28 +285,33 @@ final class GroupReplies {
     public record BlockedMessage(
             int partitionId,
             long offset,
+
             @Schema(
-                            description = KEY,
-                            types = {"string", "object", "null"})
-                    @Nullable
-                    Object key,
+                    description = KEY,
+                    types = {"string", "object", "null"})
+            @Nullable
+            Object key,
+
             int deliveryCount,
             String reason,
+
             @Schema(description = "Send it with a retry or skip. It is null if the message cannot be read.") @Nullable
-                    String messageId) {}
+            String messageId) {}
 
     public record BlockingKey(
             int partitionId,
             long offset,
+
             @Schema(
-                            description = KEY,
-                            types = {"string", "object", "null"})
-                    @Nullable
-                    Object key,
+                    description = KEY,
+                    types = {"string", "object", "null"})
+            @Nullable
+            Object key,
+
             @Schema(
-                            description =
-                                    "The messages that wait for it or for its key's limit, as far as the group has looked ahead.")
-                    int waiting) {
+                    description =
+                            "The messages that wait for it or for its key's limit, as far as the group has looked ahead.")
+            int waiting) {
         static List<BlockingKey> ofAll(List<LagService.Named<Progress.Blocking>> keys) {
             return keys.stream()
                     .map(one -> new BlockingKey(
@@ -265,7 +324,10 @@ final class GroupReplies {
     }
 
     public record AllGroupsReply(
-            List<GroupOfTopic> groups, @Schema(description = "Whether there are more than these 1,000.") boolean more) {
+            List<GroupOfTopic> groups,
+
+            @Schema(description = "Whether there are more than these 1,000.")
+            boolean more) {
         static AllGroupsReply of(
                 List<GroupLag> groups, boolean more, Check attention, Predicate<GroupView> deadLetterQueues) {
             return new AllGroupsReply(
@@ -281,8 +343,10 @@ final class GroupReplies {
             String streamName,
             int topicId,
             String topicName,
+
             @Schema(description = "Whether the group's topic is the dead letter topic of some group or queue.")
-                    boolean getsDeadLetters,
+            boolean getsDeadLetters,
+
             @JsonUnwrapped GroupReply group) {
         static GroupOfTopic of(GroupLag one, Check attention, boolean getsDeadLetters) {
             TopicEntry topic = one.group().topic();

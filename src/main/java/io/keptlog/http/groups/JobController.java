@@ -113,8 +113,12 @@ public class JobController {
     record DecisionReply(
             long count,
             boolean more,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String before,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable String bound) {}
+
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable
+            String before,
+
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable
+            String bound) {}
 
     @Operation(hidden = true)
     @PostMapping("/retry")
@@ -198,7 +202,10 @@ public class JobController {
         return new BoundReply(bound.text());
     }
 
-    record WaitingJobs(@Nullable String name, @Nullable String task, @Nullable String bound) {}
+    record WaitingJobs(
+            @Nullable String name,
+            @Nullable String task,
+            @Nullable String bound) {}
 
     record CancelledReply(long count) {}
 
@@ -220,7 +227,9 @@ public class JobController {
         return new CancelledReply(count);
     }
 
-    record ClearedReply(@Schema(description = "The lost messages that were counted until now.") long count) {}
+    record ClearedReply(
+            @Schema(description = "The lost messages that were counted until now.")
+            long count) {}
 
     @Operation(
             tags = "Claims",

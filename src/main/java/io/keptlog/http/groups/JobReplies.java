@@ -77,11 +77,12 @@ class JobReplies {
                     "searched_back_to",
                     searchedBackTo.truncatedTo(ChronoUnit.MILLIS).toString());
         }
-        page.unsearched().forEach(one -> members.withArrayProperty("unsearched")
-                .addObject()
-                .put("topic", one.topic())
-                .put("partition_id", one.partitionId())
-                .put("reason", one.reason()));
+        page.unsearched()
+                .forEach(one -> members.withArrayProperty("unsearched")
+                        .addObject()
+                        .put("topic", one.topic())
+                        .put("partition_id", one.partitionId())
+                        .put("reason", one.reason()));
         List<JobDetails.Report> reports = charged(details.of(page.jobs(), true));
         writer.writePage(reports, members, view(exactBytes, true), json(response));
     }

@@ -126,31 +126,40 @@ class MoveTaskController {
     /** Only describes the body. */
     record StartMoveTask(
             @Nullable
-                    @Schema(
-                            description = "Default: no limit.",
-                            minimum = "1",
-                            maximum = "" + MoveTask.RATE_MAX,
-                            example = "100")
-                    Integer messagesPerSecond) {}
+            @Schema(
+                    description = "Default: no limit.",
+                    minimum = "1",
+                    maximum = "" + MoveTask.RATE_MAX,
+                    example = "100")
+            Integer messagesPerSecond) {}
 
     record MoveTaskList(List<MoveTaskReply> tasks) {}
 
     record MoveTaskReply(
             String id,
-            @Schema(allowableValues = {"running", "cancelling", "cancelled", "completed", "failed"}) String status,
+
+            @Schema(allowableValues = {"running", "cancelling", "cancelled", "completed", "failed"})
+            String status,
+
             @Schema(format = "date-time") String started,
-            @Schema(description = "The messages that it has moved. After a crash, this is an estimate.") long moved,
-            @Schema(description = "The messages that the queue had at the start.") long toMove,
+
+            @Schema(description = "The messages that it has moved. After a crash, this is an estimate.")
+            long moved,
+
+            @Schema(description = "The messages that the queue had at the start.")
+            long toMove,
+
             @Nullable
-                    @Schema(
-                            description = "The queue that an SQS client has chosen, or null for each message's source.",
-                            types = {"string", "null"})
-                    String destination,
+            @Schema(
+                    description = "The queue that an SQS client has chosen, or null for each message's source.",
+                    types = {"string", "null"})
+            String destination,
+
             @Nullable
-                    @Schema(
-                            description = "Why it has failed, or null.",
-                            types = {"string", "null"})
-                    String failure) {
+            @Schema(
+                    description = "Why it has failed, or null.",
+                    types = {"string", "null"})
+            String failure) {
         static MoveTaskReply of(MoveTask task) {
             MoveTask.State state = task.state();
             return new MoveTaskReply(

@@ -173,26 +173,31 @@ public class QueueController {
     @Schema(example = "{\"name\": \"mails\", \"options\": {\"lease\": \"1m\"}}")
     public record CreateQueue(
             @NotNull
-                    @Schema(
-                            description =
-                                    "1 to 80 letters, digits, '-' and '_'. The name of a FIFO queue ends in .fifo.",
-                            example = "mails")
-                    String name,
+            @Schema(
+                    description = "1 to 80 letters, digits, '-' and '_'. The name of a FIFO queue ends in .fifo.",
+                    example = "mails")
+            String name,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "The name or the id of an existing topic. Default: a new topic with the queue's name.")
-                    String topic,
+            @Schema(
+                    description =
+                            "The name or the id of an existing topic. Default: a new topic with the queue's name.")
+            String topic,
+
             @Nullable @Schema(description = "The options of a group, except queue.")
-                    Map<String, @Nullable OptionText> options,
+            Map<String, @Nullable OptionText> options,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "Tags, as SQS has them. With keptlog-task-payload set to json-object, a job that names a task is refused unless its payload is a JSON object.")
-                    Map<String, @Nullable OptionText> tags) {}
+            @Schema(
+                    description =
+                            "Tags, as SQS has them. With keptlog-task-payload set to json-object, a job that names a task is refused unless its payload is a JSON object.")
+            Map<String, @Nullable OptionText> tags) {}
 
     public record QueueList(
-            List<QueueReply> queues, @Schema(description = "Whether there are more than these 1,000.") boolean more) {}
+            List<QueueReply> queues,
+
+            @Schema(description = "Whether there are more than these 1,000.")
+            boolean more) {}
 
     public record SourceQueue(String name, int topicId, int groupId) {}
 
@@ -235,20 +240,31 @@ public class QueueController {
 
     public record QueueReply(
             String name,
-            @Schema(description = "The QueueUrl for SQS clients.") String url,
+
+            @Schema(description = "The QueueUrl for SQS clients.")
+            String url,
+
             int topicId,
             String topicName,
-            @Schema(description = "Whether deleting the queue deletes its topic too.") boolean deletesTopic,
-            @Schema(description = "What a send to the queue waits for.", example = "persisted") String durability,
+
+            @Schema(description = "Whether deleting the queue deletes its topic too.")
+            boolean deletesTopic,
+
+            @Schema(description = "What a send to the queue waits for.", example = "persisted")
+            String durability,
+
             @Nullable
-                    @Schema(
-                            description = "The name of the queue that gets the dead letters, or null.",
-                            types = {"string", "null"})
-                    String deadLetterQueue,
+            @Schema(
+                    description = "The name of the queue that gets the dead letters, or null.",
+                    types = {"string", "null"})
+            String deadLetterQueue,
+
             @Schema(description = "Whether another queue has this one as its dead letter queue.")
-                    boolean getsDeadLetters,
+            boolean getsDeadLetters,
+
             @Schema(description = "Those other queues, if the caller has read_topic or manage_jobs for them.")
-                    List<SourceQueue> deadLetterSources,
+            List<SourceQueue> deadLetterSources,
+
             GroupReply group) {
         static QueueReply of(
                 QueueView view, GroupAttention.Check attention, AccessControl access, HttpServletRequest http) {

@@ -67,16 +67,23 @@ class RateController {
                     + " Each server counts in memory, so a restart loses its share.")
     record RatesReply(
             @Schema(example = "10") int intervalSeconds,
-            @Schema(description = "When each interval ends, in seconds since 1970.") List<Long> times,
-            @Schema(description = "The jobs that workers acknowledged in each interval.") List<Long> done,
+
+            @Schema(description = "When each interval ends, in seconds since 1970.")
+            List<Long> times,
+
+            @Schema(description = "The jobs that workers acknowledged in each interval.")
+            List<Long> done,
+
             @Schema(description = "The deliveries that ended in a retry, a dead letter or an expired lease.")
-                    List<Long> failed,
+            List<Long> failed,
+
             @Schema(
-                            description =
-                                    "Since when every server has counted, in seconds since 1970. Earlier intervals may be too low.")
-                    long countedSince,
+                    description =
+                            "Since when every server has counted, in seconds since 1970. Earlier intervals may be too low.")
+            long countedSince,
+
             @Schema(description = "False if a broker did not answer, or if some groups were left out.")
-                    boolean complete) {
+            boolean complete) {
         static RatesReply of(GroupRates.Rates rates, boolean hasAllGroups) {
             return new RatesReply(
                     GroupRates.INTERVAL_SECONDS,

@@ -98,13 +98,21 @@ class TaskController {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     @Schema(description = "Each server counts in memory, so a restart or a failover loses its share.")
     record TasksReply(
-            @Schema(description = "Since when no job is missing, in seconds since 1970.") long countedSince,
-            @Schema(description = "False if a broker did not answer, or a partition has no owner.") boolean complete,
-            @Schema(description = "How long the last hour is. It is shorter after a start.") long recentSeconds,
+            @Schema(description = "Since when no job is missing, in seconds since 1970.")
+            long countedSince,
+
+            @Schema(description = "False if a broker did not answer, or a partition has no owner.")
+            boolean complete,
+
+            @Schema(description = "How long the last hour is. It is shorter after a start.")
+            long recentSeconds,
+
             @Schema(example = "60") long stepSeconds,
+
             @Schema(description = "With steps=true: when each step ends, in seconds since 1970, oldest first.")
-                    @Nullable
-                    List<Long> times,
+            @Nullable
+            List<Long> times,
+
             @Schema(description = "Sorted by name.") List<TaskReply> tasks,
             @Nullable TaskReply otherTasks) {}
 
@@ -112,17 +120,24 @@ class TaskController {
     @Schema(description = "One task, or in other_tasks the sum of the tasks beyond the limit.")
     record TaskReply(
             @Schema(example = "ocr") @Nullable String name,
-            @Schema(description = "The jobs that workers have finished.") long done,
+
+            @Schema(description = "The jobs that workers have finished.")
+            long done,
+
             @Schema(description = "The deliveries that ended in a retry, a dead letter or an expired lease.")
-                    long failed,
-            @Schema(description = "The jobs that have become dead letters.") long died,
+            long failed,
+
+            @Schema(description = "The jobs that have become dead letters.")
+            long died,
+
             TaskLastHour recent,
             // A record cannot have a component with the name of a method of Object.
             @JsonProperty("wait") @Nullable TaskTimes waited,
             @Nullable TaskTimes run,
             @Nullable TaskSteps steps,
+
             @Schema(description = "With the parameter task: up to ten reasons of failures, commonest first.") @Nullable
-                    List<TaskReason> reasons) {
+            List<TaskReason> reasons) {
         static TaskReply of(@Nullable String name, TaskSums sums, Figures all, boolean withSteps, boolean withReasons) {
             Counts recent = sums.recent();
             return new TaskReply(
@@ -148,9 +163,12 @@ class TaskController {
             long done,
             long failed,
             long died,
-            @Schema(description = "The done jobs divided by recent_seconds.") double perSecond,
+
+            @Schema(description = "The done jobs divided by recent_seconds.")
+            double perSecond,
+
             @Schema(description = "The failed deliveries divided by the done and the failed ones.")
-                    double failureShare) {}
+            double failureShare) {}
 
     @Schema(
             description = "Of the last hour, and absent if nothing was measured. wait is the time from when a job was"
@@ -168,8 +186,12 @@ class TaskController {
             List<Long> done,
             List<Long> failed,
             List<Long> died,
-            @ArraySchema(schema = @Schema(types = {"integer", "null"})) List<@Nullable Long> meanWaitMs,
-            @ArraySchema(schema = @Schema(types = {"integer", "null"})) List<@Nullable Long> meanRunMs) {
+
+            @ArraySchema(schema = @Schema(types = {"integer", "null"}))
+            List<@Nullable Long> meanWaitMs,
+
+            @ArraySchema(schema = @Schema(types = {"integer", "null"}))
+            List<@Nullable Long> meanRunMs) {
         static TaskSteps of(TaskSums sums, List<Long> numbers) {
             var steps = new TaskSteps(
                     new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());

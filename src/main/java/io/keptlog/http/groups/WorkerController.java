@@ -55,25 +55,41 @@ class WorkerController {
 
     @Schema(name = "Workers")
     record WorkersReply(
-            @Schema(description = "The busiest first; at most 1,000.") List<WorkerReply> workers,
+            @Schema(description = "The busiest first; at most 1,000.")
+            List<WorkerReply> workers,
+
             @Schema(description = "false if a broker did not answer, or there is more than can be listed.")
-                    boolean complete) {}
+            boolean complete) {}
 
     @Schema(
             name = "Worker",
             description =
                     "A user at an address with a User-Agent. After a restart, only the user of a running job is known.")
     record WorkerReply(
-            @Schema(description = "null if the user was deleted.") @Nullable String user,
-            @Schema(description = "Only for its own user, and with read_servers.") @Nullable String address,
+            @Schema(description = "null if the user was deleted.") @Nullable
+            String user,
+
+            @Schema(description = "Only for its own user, and with read_servers.") @Nullable
+            String address,
+
             @Nullable String userAgent,
-            @Schema(description = "Its claims that wait for a job.") int waiting,
+
+            @Schema(description = "Its claims that wait for a job.")
+            int waiting,
+
             @Schema(description = "The jobs that it holds.") int running,
-            @Schema(description = "The ten of them that it has held longest.") List<HeldJob> jobs,
+
+            @Schema(description = "The ten of them that it has held longest.")
+            List<HeldJob> jobs,
+
             @Nullable Instant lastSeen) {}
 
     record HeldJob(
-            int partitionId, long offset, @Schema(description = "When it was claimed.") @Nullable Instant since) {}
+            int partitionId,
+            long offset,
+
+            @Schema(description = "When it was claimed.") @Nullable
+            Instant since) {}
 
     @Operation(
             summary = "List a group's workers",
@@ -110,12 +126,17 @@ class WorkerController {
 
     @Schema(name = "JobFailures")
     record FailuresReply(
-            @Schema(description = "The newest first; at most ten.") List<FailureReply> failures,
-            @Schema(description = "false if a broker did not answer.") boolean complete) {}
+            @Schema(description = "The newest first; at most ten.")
+            List<FailureReply> failures,
+
+            @Schema(description = "false if a broker did not answer.")
+            boolean complete) {}
 
     @Schema(name = "JobFailure")
     record FailureReply(
-            Instant time, @Nullable String reason, @Schema(description = "Such as a stack trace.") String detail) {}
+            Instant time,
+            @Nullable String reason,
+            @Schema(description = "Such as a stack trace.") String detail) {}
 
     @Operation(
             summary = "Show the details of a job's failures",

@@ -160,48 +160,64 @@ public class InboxController {
             example =
                     "{\"name\": \"github\", \"id_from\": \"X-GitHub-Delivery\", \"keep_headers\": [\"X-GitHub-Event\"]}")
     public record CreateInbox(
-            @NotNull @Schema(description = "1 to 255 bytes.", example = "github") String name,
-            @Nullable @Schema(description = "A JSON pointer to each event's key, such as /customer/id.") String keyFrom,
+            @NotNull @Schema(description = "1 to 255 bytes.", example = "github")
+            String name,
+
+            @Nullable @Schema(description = "A JSON pointer to each event's key, such as /customer/id.")
+            String keyFrom,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "A header with the id of a request, or a JSON pointer to the id of each event."
-                                            + " A repeat within the topic's idempotency_window is not stored, whatever its body.")
-                    String idFrom,
+            @Schema(
+                    description = "A header with the id of a request, or a JSON pointer to the id of each event."
+                            + " A repeat within the topic's idempotency_window is not stored, whatever its body.")
+            String idFrom,
+
             @Nullable
-                    @JsonFormat(with = JsonFormat.Feature.ACCEPT_SINGLE_VALUE_AS_ARRAY)
-                    @Schema(description = "Request headers to store with the events.")
-                    List<@NotNull String> keepHeaders,
+            @JsonFormat(with = JsonFormat.Feature.ACCEPT_SINGLE_VALUE_AS_ARRAY)
+            @Schema(description = "Request headers to store with the events.")
+            List<@NotNull String> keepHeaders,
+
             @Nullable @Schema(description = "lines, csv, array or none. By default the content type decides.")
-                    String split) {}
+            String split) {}
 
     public record InboxInfo(
             String name,
+
             @Nullable
-                    @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(
-                            description = "Only when the inbox is created. With the address by which that request has"
-                                    + " reached the server.")
-                    String url,
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+            @Schema(
+                    description = "Only when the inbox is created. With the address by which that request has"
+                            + " reached the server.")
+            String url,
+
             @Nullable
-                    @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(description = "The end of the URL, for senders that reach the server by another address.")
-                    String path,
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+            @Schema(description = "The end of the URL, for senders that reach the server by another address.")
+            String path,
+
             @Nullable String keyFrom,
             @Nullable String idFrom,
             List<String> keepHeaders,
             @Nullable String split,
-            @Schema(description = "Microseconds since the epoch.") long createdAt,
-            @Nullable @Schema(description = "Null if that user was deleted.") String createdBy,
+
+            @Schema(description = "Microseconds since the epoch.")
+            long createdAt,
+
+            @Nullable @Schema(description = "Null if that user was deleted.")
+            String createdBy,
+
             @Nullable @Schema(description = "Microseconds since the epoch; null if it was never called.")
-                    Long lastCalledAt,
+            Long lastCalledAt,
+
             @Nullable InboxRefusal lastRefusal,
+
             @Schema(
-                            description =
-                                    "The events in which key_from found no key, and which this server has stored since its start.")
-                    long eventsWithoutKey,
+                    description =
+                            "The events in which key_from found no key, and which this server has stored since its start.")
+            long eventsWithoutKey,
+
             @Schema(description = "Whether its URL is switched off, because its definitions file has dropped it.")
-                    boolean dropped) {
+            boolean dropped) {
         @Override
         public String toString() {
             return "InboxInfo[" + name + "]";
@@ -210,5 +226,9 @@ public class InboxController {
 
     @Schema(description = "The error with which an inbox has last answered a request.")
     public record InboxRefusal(
-            @Schema(description = "Microseconds since the epoch.") long at, String code, String reason) {}
+            @Schema(description = "Microseconds since the epoch.")
+            long at,
+
+            String code,
+            String reason) {}
 }

@@ -66,10 +66,14 @@ public class ReadLinkController {
     public record CreateReadLink(@Nullable OptionText expiry) {}
 
     public record ReadLink(
-            @Schema(description = "With the address by which this request has reached the server.") String url,
+            @Schema(description = "With the address by which this request has reached the server.")
+            String url,
+
             @Schema(description = "The end of the URL, for pages that reach the server by another address.")
-                    String path,
-            @Schema(description = "Microseconds since the epoch.") long expiryAt) {
+            String path,
+
+            @Schema(description = "Microseconds since the epoch.")
+            long expiryAt) {
         @Override
         public String toString() {
             return "ReadLink[]";

@@ -11,11 +11,10 @@ final class ConsumerExtras {
 
     /** @param where the member or the query parameter */
     static List<Setting> of(String where, long partition, Identifier consumer, boolean group) {
-        String name =
-                switch (consumer) {
-                    case Identifier.Name named -> named.value();
-                    case Identifier.Numeric number -> Long.toString(number.value());
-                };
+        String name = switch (consumer) {
+            case Identifier.Name named -> named.value();
+            case Identifier.Numeric number -> Long.toString(number.value());
+        };
         return List.of(
                 Setting.withValue("partition_id", "Use " + where + " 'partition_id'.", Long.toString(partition)),
                 Setting.withValue("consumer_id", "Use " + where + " 'consumer_id'.", name),

@@ -103,7 +103,7 @@ final class LiveConnection implements InternalHttpUpgradeHandler {
 
     @Override
     public void destroy() {
-        var unused = left();
+        var _ = left();
     }
 
     void close() {

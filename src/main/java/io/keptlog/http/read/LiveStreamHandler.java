@@ -60,7 +60,7 @@ public class LiveStreamHandler {
 
             Caller.Url link = access.caller().url();
             LongSupplier nanosLeft = link == null ? () -> Long.MAX_VALUE : link.nanosLeft();
-            var unused = Thread.ofVirtual()
+            var _ = Thread.ofVirtual()
                     .name("live-stream")
                     .start(CallerCheck.inherited(() -> run(feed, connection, nanosLeft)));
             begun = true;

@@ -238,18 +238,24 @@ public class OffsetController {
 
     @Schema(example = "{\"consumer_id\": \"billing\", \"partition_id\": 0, \"offset\": 0}")
     public record StoreOffset(
-            @Schema(description = "Number or name. Default 1.", example = "billing") @Nullable ConsumerId consumerId,
+            @Schema(description = "Number or name. Default 1.", example = "billing") @Nullable
+            ConsumerId consumerId,
+
             @Schema(description = "consumer (default) or consumer_group.", example = "consumer") @Nullable
-                    String consumerKind,
-            @Min(0) @Max(4294967295L) @Schema(description = "Default 0.", example = "0") @Nullable Long partitionId,
+            String consumerKind,
+
+            @Min(0) @Max(4294967295L) @Schema(description = "Default 0.", example = "0") @Nullable
+            Long partitionId,
+
             @NotNull
-                    @Schema(
-                            description = "At most the offset of the newest visible message; a lower offset rewinds"
-                                    + " the consumer.",
-                            example = "0")
-                    U64 offset,
+            @Schema(
+                    description = "At most the offset of the newest visible message; a lower offset rewinds"
+                            + " the consumer.",
+                    example = "0")
+            U64 offset,
+
             @Valid @Schema(description = "The incarnation that was read; null or absent: the present one.") @Nullable
-                    ContextBody context) {}
+            ContextBody context) {}
 
     /** In JSON, a number or a string; a string of digits is a number. */
     @Schema(
@@ -270,20 +276,28 @@ public class OffsetController {
     @Schema(description = "The consumers of a topic that have a stored offset, and their lag.")
     public record ConsumersReply(
             List<Consumer> consumers,
+
             @Schema(description = "Whether some are missing: there are more than 10,000, or it took too long.")
-                    boolean more,
-            @Schema(description = "The same consumers, each over all partitions.") List<Total> totals) {
+            boolean more,
+
+            @Schema(description = "The same consumers, each over all partitions.")
+            List<Total> totals) {
 
         @Schema(
                 name = "ConsumerLag",
                 description = "The lag of one consumer, also counting the partitions in which it has no offset.")
         public record Total(
                 long consumerId,
-                @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable String consumerName,
+
+                @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(example = "billing") @Nullable
+                String consumerName,
+
                 @Schema(example = "consumer") String consumerKind,
                 int partitionsWithoutOffset,
+
                 @Schema(description = "The problems of this reader. A group has more in its own reply.")
-                        List<FindingReply> attention,
+                List<FindingReply> attention,
+
                 @JsonUnwrapped LagReply lag) {
             static Total of(LagService.ConsumerLag one) {
                 return new Total(
@@ -298,20 +312,28 @@ public class OffsetController {
 
         @Schema(name = "ConsumerPosition", description = "The position of one consumer in one partition.")
         public record Consumer(
-                @Schema(description = "The consumer's number. For a name, this is its hash.") long consumerId,
+                @Schema(description = "The consumer's number. For a name, this is its hash.")
+                long consumerId,
+
                 @JsonInclude(JsonInclude.Include.NON_NULL)
-                        @Schema(
-                                description = "The name under which the consumer stored its offset. Absent if it used a"
-                                        + " number, or if it was last stored by a version that did not keep names.",
-                                example = "billing")
-                        @Nullable
-                        String consumerName,
-                @Schema(description = "consumer or consumer_group.", example = "consumer") String consumerKind,
+                @Schema(
+                        description = "The name under which the consumer stored its offset. Absent if it used a"
+                                + " number, or if it was last stored by a version that did not keep names.",
+                        example = "billing")
+                @Nullable
+                String consumerName,
+
+                @Schema(description = "consumer or consumer_group.", example = "consumer")
+                String consumerKind,
+
                 int partitionId,
                 U64 storedOffset,
+
                 @Schema(description = "Offset of the newest visible message, or 0 when there is none.")
-                        U64 currentOffset,
-                @Schema(description = "Readable messages after the stored offset.") U64 lag) {
+                U64 currentOffset,
+
+                @Schema(description = "Readable messages after the stored offset.")
+                U64 lag) {
             static Consumer of(OffsetService.Position position) {
                 return new Consumer(
                         Integer.toUnsignedLong(position.consumer().id()),
@@ -334,7 +356,10 @@ public class OffsetController {
 
     public record OffsetReply(
             int partitionId,
-            @Schema(description = "Offset of the newest visible message, or 0 when there is none.") U64 currentOffset,
+
+            @Schema(description = "Offset of the newest visible message, or 0 when there is none.")
+            U64 currentOffset,
+
             U64 storedOffset) {
         public static OffsetReply of(OffsetService.StoredOffset stored) {
             return new OffsetReply(

@@ -35,11 +35,13 @@ class AllSchedulesController {
     }
 
     record AllSchedules(
-            @Schema(description = "Only topics that have schedules.") List<TopicSchedules> topics,
+            @Schema(description = "Only topics that have schedules.")
+            List<TopicSchedules> topics,
+
             @Schema(
-                            description =
-                                    "Whether topics were left out, because the list had 1,000 schedules or had taken 10 s.")
-                    boolean more) {}
+                    description =
+                            "Whether topics were left out, because the list had 1,000 schedules or had taken 10 s.")
+            boolean more) {}
 
     record TopicSchedules(
             int streamId, String streamName, int topicId, String topicName, List<ScheduleInfo> schedules) {

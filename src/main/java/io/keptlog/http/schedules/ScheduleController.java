@@ -195,7 +195,7 @@ class ScheduleController {
             HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
-        var unused = StrictBody.object(http, json, List.of(), List::of);
+        var _ = StrictBody.object(http, json, List.of(), List::of);
         return ScheduleInfo.of(schedules.setPaused(
                 at.stream(), at.topic(), name, false, access.caller().userId()));
     }
@@ -227,7 +227,7 @@ class ScheduleController {
     ExtraJob runSchedule(HttpServletRequest http, @Parameter(example = "daily") @PathVariable("name") String name)
             throws IOException {
         Topic at = resources.unambiguousTopic(http, ScheduleController::manageAndSend);
-        var unused = StrictBody.object(http, json, List.of(), List::of);
+        var _ = StrictBody.object(http, json, List.of(), List::of);
         return ExtraJob.of(schedules.runNow(at.stream(), at.topic(), name, IdempotencyHeader.keyIn(http)));
     }
 
@@ -274,43 +274,52 @@ class ScheduleController {
     @Schema(example = "{\"cron\": \"0 6 * * MON-FRI\", \"zone\": \"Europe/Berlin\", \"payload\": \"daily report\"}")
     record SetSchedule(
             @Nullable @Schema(description = "The five fields of Unix, or a name such as @daily. Give this or every.")
-                    String cron,
+            String cron,
+
             @Nullable @Schema(description = "A duration from 1s up. The times are its multiples since 1970 in UTC.")
-                    String every,
-            @Nullable @Schema(description = "The time zone of cron. The default is UTC.") String zone,
+            String every,
+
+            @Nullable @Schema(description = "The time zone of cron. The default is UTC.")
+            String zone,
+
             @Nullable @Schema(description = "The task that each job calls. The job gets it as the header keptlog-task.")
-                    String task,
+            String task,
+
             @Nullable
-                    @Schema(
-                            description = "The text of each job.",
-                            example = "daily report",
-                            requiredMode = Schema.RequiredMode.REQUIRED)
-                    String payload,
-            @Nullable @Schema(description = "The key of each job. Without one, the jobs go to partition 0.") String key,
+            @Schema(
+                    description = "The text of each job.",
+                    example = "daily report",
+                    requiredMode = Schema.RequiredMode.REQUIRED)
+            String payload,
+
+            @Nullable @Schema(description = "The key of each job. Without one, the jobs go to partition 0.")
+            String key,
+
             @Nullable Map<String, String> headers,
+
             @Nullable @Schema(description = "The default is application/json for valid JSON, and otherwise text/plain.")
-                    String contentType,
+            String contentType,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "A job that has not begun this long after it was made is skipped, such as 10m.")
-                    String expires,
+            @Schema(description = "A job that has not begun this long after it was made is skipped, such as 10m.")
+            String expires,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "A job is skipped while an earlier one still waits. Its name is the schedule's, which is also its key if it has none.")
-                    Boolean unique,
+            @Schema(
+                    description =
+                            "A job is skipped while an earlier one still waits. Its name is the schedule's, which is also its key if it has none.")
+            Boolean unique,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "Without it, a paused schedule stays paused. Paused times don't count as missed.")
-                    Boolean paused,
+            @Schema(description = "Without it, a paused schedule stays paused. Paused times don't count as missed.")
+            Boolean paused,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "Says that a worker's code declares the schedule, or that an application sets it at run time. Neither can change a schedule of the other.",
-                            allowableValues = {"code", "runtime"})
-                    String declaredBy) {
+            @Schema(
+                    description =
+                            "Says that a worker's code declares the schedule, or that an application sets it at run time. Neither can change a schedule of the other.",
+                    allowableValues = {"code", "runtime"})
+            String declaredBy) {
         ScheduleRules.Written written() {
             Map<String, String> given = Objects.requireNonNullElse(headers, Map.of());
             if (given.values().stream().anyMatch(Objects::isNull)) {
@@ -335,11 +344,11 @@ class ScheduleController {
     @Schema(example = "{}")
     record PauseSchedule(
             @Nullable
-                    @Schema(
-                            description =
-                                    "Pauses the schedule only if code has declared it, and only until it is declared again.",
-                            allowableValues = "code")
-                    String droppedBy) {}
+            @Schema(
+                    description =
+                            "Pauses the schedule only if code has declared it, and only until it is declared again.",
+                    allowableValues = "code")
+            String droppedBy) {}
 
     record ScheduleInfo(
             String name,
@@ -354,17 +363,27 @@ class ScheduleController {
             @Nullable String expires,
             boolean unique,
             boolean paused,
+
             @Nullable @Schema(description = "Who has last declared it: file, code or runtime. It is null if none has.")
-                    String declaredBy,
-            @Schema(description = "Whether it is paused only because its declarer has dropped it.") boolean dropped,
+            String declaredBy,
+
+            @Schema(description = "Whether it is paused only because its declarer has dropped it.")
+            boolean dropped,
+
             @Nullable @Schema(description = "The user with whose permissions it sends; null if that user was deleted.")
-                    String setBy,
-            @Schema(description = "The next five times in ISO 8601; empty while it is paused.") List<String> next,
+            String setBy,
+
+            @Schema(description = "The next five times in ISO 8601; empty while it is paused.")
+            List<String> next,
+
             @Nullable ScheduleJob lastJob,
+
             @Nullable
-                    @Schema(description = "How many times have made no job; null while the partition does not answer.")
-                    Long missed,
-            @Nullable @Schema(description = "Why it cannot send, or why its last job is not known.") String problem) {
+            @Schema(description = "How many times have made no job; null while the partition does not answer.")
+            Long missed,
+
+            @Nullable @Schema(description = "Why it cannot send, or why its last job is not known.")
+            String problem) {
         static ScheduleInfo of(ScheduleService.View view) {
             Settings settings = view.entry().settings();
             ScheduleService.Job last = view.last();
@@ -394,11 +413,14 @@ class ScheduleController {
 
     @Schema(description = "A job that a schedule has made.")
     record ScheduleJob(
-            @Schema(description = "The value of its header keptlog-scheduled-for.") String scheduledFor,
+            @Schema(description = "The value of its header keptlog-scheduled-for.")
+            String scheduledFor,
+
             int partitionId,
             long offset,
+
             @Schema(description = "The job's state in each group that is known to have it, by the group's name.")
-                    Map<String, String> states) {
+            Map<String, String> states) {
         static ScheduleJob of(ScheduleService.Job job) {
             return new ScheduleJob(job.scheduledFor(), job.partitionId(), job.offset(), job.states());
         }
@@ -406,12 +428,15 @@ class ScheduleController {
 
     @Schema(description = "The job of a schedule that was run now.")
     record ExtraJob(
-            @Schema(description = "The value of its header keptlog-scheduled-for.") String scheduledFor,
+            @Schema(description = "The value of its header keptlog-scheduled-for.")
+            String scheduledFor,
+
             int partitionId,
             long offset,
             @Schema(description = "Always empty.") Map<String, String> states,
+
             @Schema(description = "True if an earlier call with the same Idempotency-Key had stored the job.")
-                    boolean duplicate) {
+            boolean duplicate) {
         static ExtraJob of(ScheduleService.ExtraJob extra) {
             ScheduleService.Job job = extra.job();
             return new ExtraJob(job.scheduledFor(), job.partitionId(), job.offset(), job.states(), extra.duplicate());

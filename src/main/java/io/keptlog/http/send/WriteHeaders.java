@@ -45,7 +45,7 @@ public final class WriteHeaders {
         if (ARCHIVED.equalsIgnoreCase(text)) {
             return true;
         }
-        var unused = durability(text);
+        var _ = durability(text);
         return false;
     }
 

@@ -202,17 +202,26 @@ class PublishController {
     @Schema(example = "{\"message\": \"Order 7 was paid.\", \"attributes\": {\"kind\": \"paid\"}, \"dry_run\": true}")
     record PublishMessage(
             @Nullable @Schema(requiredMode = Schema.RequiredMode.REQUIRED, example = "Order 7 was paid.")
-                    String message,
-            @Nullable @Schema(description = "Only envelopes have it.") String subject,
+            String message,
+
+            @Nullable @Schema(description = "Only envelopes have it.")
+            String subject,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "Each is a string, or an object with the strings 'type' and 'value'."
-                                            + " The type is a DataType of SNS, such as Number or String.Array. A binary value is base64.")
-                    Map<String, @Nullable Object> attributes,
-            @Nullable @Schema(description = "The MessageGroupId, which a FIFO topic needs.") String groupId,
-            @Nullable @Schema(description = "The MessageDeduplicationId, for a FIFO topic.") String deduplicationId,
-            @Nullable @Schema(description = "Only checks the message and lists the subscriptions.") Boolean dryRun) {
+            @Schema(
+                    description =
+                            "Each is a string, or an object with the strings 'type' and 'value'."
+                                    + " The type is a DataType of SNS, such as Number or String.Array. A binary value is base64.")
+            Map<String, @Nullable Object> attributes,
+
+            @Nullable @Schema(description = "The MessageGroupId, which a FIFO topic needs.")
+            String groupId,
+
+            @Nullable @Schema(description = "The MessageDeduplicationId, for a FIFO topic.")
+            String deduplicationId,
+
+            @Nullable @Schema(description = "Only checks the message and lists the subscriptions.")
+            Boolean dryRun) {
 
         SnsMessage forTopic(SnsTopicEntry topic) {
             if (message == null || message.isEmpty()) {
@@ -250,18 +259,27 @@ class PublishController {
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
     record PublishReply(
-            @Nullable @Schema(description = "Absent after a dry run.") String messageId,
-            @Nullable @Schema(description = "Only for a FIFO topic.") String sequenceNumber,
+            @Nullable @Schema(description = "Absent after a dry run.")
+            String messageId,
+
+            @Nullable @Schema(description = "Only for a FIFO topic.")
+            String sequenceNumber,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "True if nothing was stored, because an earlier call with the same deduplication id or idempotency key had published the message. Absent after a dry run.")
-                    Boolean duplicate,
+            @Schema(
+                    description =
+                            "True if nothing was stored, because an earlier call with the same deduplication id or idempotency key had published the message. Absent after a dry run.")
+            Boolean duplicate,
+
             @Schema(description = "All subscriptions of the topic, as they were when the call began.")
-                    List<SubscriptionMatch> subscriptions) {}
+            List<SubscriptionMatch> subscriptions) {}
 
     record SubscriptionMatch(
             String queue,
-            @Schema(description = "Whether the message passes the subscription's filter.") boolean matches,
-            @Schema(description = "The copy for a queue that does not exist is dropped.") boolean queueExists) {}
+
+            @Schema(description = "Whether the message passes the subscription's filter.")
+            boolean matches,
+
+            @Schema(description = "The copy for a queue that does not exist is dropped.")
+            boolean queueExists) {}
 }

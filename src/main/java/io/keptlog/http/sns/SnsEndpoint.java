@@ -139,18 +139,17 @@ class SnsEndpoint implements AwsService {
 
     /** For the audit log: the names, without the beginning that all ARNs of the account share. */
     private static String subject(SnsAction action, JsonNode given) {
-        Stream<String> parameters =
-                switch (action) {
-                    case CREATE_TOPIC -> Stream.of("Name");
-                    case TAG_RESOURCE, UNTAG_RESOURCE -> Stream.of("ResourceArn");
-                    // The endpoint of another protocol can be a URL with a secret.
-                    case SUBSCRIBE ->
-                        QueueArn.parse(given.path("Endpoint").stringValue("")).isPresent()
-                                ? Stream.of("TopicArn", "Endpoint")
-                                : Stream.of("TopicArn");
-                    case UNSUBSCRIBE, SET_SUBSCRIPTION_ATTRIBUTES -> Stream.of("SubscriptionArn");
-                    default -> Stream.of("TopicArn");
-                };
+        Stream<String> parameters = switch (action) {
+            case CREATE_TOPIC -> Stream.of("Name");
+            case TAG_RESOURCE, UNTAG_RESOURCE -> Stream.of("ResourceArn");
+            // The endpoint of another protocol can be a URL with a secret.
+            case SUBSCRIBE ->
+                QueueArn.parse(given.path("Endpoint").stringValue("")).isPresent()
+                        ? Stream.of("TopicArn", "Endpoint")
+                        : Stream.of("TopicArn");
+            case UNSUBSCRIBE, SET_SUBSCRIPTION_ATTRIBUTES -> Stream.of("SubscriptionArn");
+            default -> Stream.of("TopicArn");
+        };
         return parameters
                 .map(name -> given.path(name).stringValue("").replaceFirst("^arn:([^:]*:){4}", ""))
                 .collect(Collectors.joining(":"));

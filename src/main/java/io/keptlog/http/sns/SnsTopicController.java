@@ -211,22 +211,27 @@ public class SnsTopicController {
     @Schema(example = "{\"name\": \"news\"}")
     public record CreateSnsTopic(
             @NotNull
-                    @Schema(
-                            description = "Letters, digits, '-' and '_'. The name of a FIFO topic ends in .fifo.",
-                            example = "news")
-                    String name,
+            @Schema(
+                    description = "Letters, digits, '-' and '_'. The name of a FIFO topic ends in .fifo.",
+                    example = "news")
+            String name,
+
             @Nullable @Schema(description = "By their names in SNS, such as ContentBasedDeduplication.")
-                    Map<String, @Nullable OptionText> attributes,
+            Map<String, @Nullable OptionText> attributes,
+
             @Nullable Map<String, @Nullable OptionText> tags) {}
 
     @Schema(example = "{\"attributes\": {\"RawMessageDelivery\": \"true\"}}")
     record SubscribeQueue(
             @Nullable
-                    @Schema(
-                            description =
-                                    "RawMessageDelivery, FilterPolicyScope, and FilterPolicy as a string of JSON. An empty policy removes the filter.")
-                    Map<String, @Nullable OptionText> attributes) {}
+            @Schema(
+                    description =
+                            "RawMessageDelivery, FilterPolicyScope, and FilterPolicy as a string of JSON. An empty policy removes the filter.")
+            Map<String, @Nullable OptionText> attributes) {}
 
     record SnsTopicList(
-            List<SnsTopicReply> topics, @Schema(description = "Whether there are more than these 100.") boolean more) {}
+            List<SnsTopicReply> topics,
+
+            @Schema(description = "Whether there are more than these 100.")
+            boolean more) {}
 }

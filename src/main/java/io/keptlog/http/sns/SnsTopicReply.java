@@ -16,15 +16,30 @@ import org.jspecify.annotations.Nullable;
 @Schema(description = "Each broker counts from its own start, and these are the sums.")
 record SnsTopicReply(
         String name,
-        @Schema(description = "Those that differ from their defaults.") Map<String, String> attributes,
+
+        @Schema(description = "Those that differ from their defaults.")
+        Map<String, String> attributes,
+
         Map<String, String> tags,
         long published,
-        @Schema(description = "The published messages that have reached no queue.") long unrouted,
-        @Schema(description = "The messages that were recognized as repeats.") long repeated,
-        @Schema(description = "The messages whose Publish has failed.") long failed,
-        @Schema(description = "The calls of Publish and PublishBatch that were refused as invalid.") long refused,
+
+        @Schema(description = "The published messages that have reached no queue.")
+        long unrouted,
+
+        @Schema(description = "The messages that were recognized as repeats.")
+        long repeated,
+
+        @Schema(description = "The messages whose Publish has failed.")
+        long failed,
+
+        @Schema(description = "The calls of Publish and PublishBatch that were refused as invalid.")
+        long refused,
+
         @Nullable SnsRefusal lastRefusal,
-        @Schema(description = "Whether all brokers have reported their counts.") boolean complete,
+
+        @Schema(description = "Whether all brokers have reported their counts.")
+        boolean complete,
+
         List<SubscriptionReply> subscriptions) {
 
     static SnsTopicReply of(SnsTopicEntry topic, SnsActivity.Report report, Function<String, @Nullable Queue> queues) {
@@ -47,26 +62,41 @@ record SnsTopicReply(
     }
 
     @Schema(description = "Why the topic has last refused a call as invalid.")
-    record SnsRefusal(@Schema(description = "Microseconds since the epoch.") long at, String reason) {}
+    record SnsRefusal(
+            @Schema(description = "Microseconds since the epoch.")
+            long at,
+
+            String reason) {}
 
     record SubscriptionReply(
             String queue,
+
             @Nullable
-                    @Schema(
-                            description = "That of the queue, or null if the queue is missing.",
-                            types = {"integer", "null"})
-                    Integer topicId,
+            @Schema(
+                    description = "That of the queue, or null if the queue is missing.",
+                    types = {"integer", "null"})
+            Integer topicId,
+
             @Nullable
-                    @Schema(
-                            description = "That of the queue, or null if the queue is missing.",
-                            types = {"integer", "null"})
-                    Integer groupId,
-            @Schema(description = "Those that differ from their defaults.") Map<String, String> attributes,
-            @Schema(description = "The copies that the queue has stored.") long delivered,
-            @Schema(description = "The messages that did not match the filter.") long filtered,
-            @Schema(description = "The copies that were dropped because the queue was missing.") long missing,
+            @Schema(
+                    description = "That of the queue, or null if the queue is missing.",
+                    types = {"integer", "null"})
+            Integer groupId,
+
+            @Schema(description = "Those that differ from their defaults.")
+            Map<String, String> attributes,
+
+            @Schema(description = "The copies that the queue has stored.")
+            long delivered,
+
+            @Schema(description = "The messages that did not match the filter.")
+            long filtered,
+
+            @Schema(description = "The copies that were dropped because the queue was missing.")
+            long missing,
+
             @Schema(description = "Whether it filters out every message, because its definitions file has dropped it.")
-                    boolean dropped) {
+            boolean dropped) {
         static SubscriptionReply of(Subscription subscription, @Nullable Queue queue, SnsCounts.Copies copies) {
             return new SubscriptionReply(
                     subscription.queue(),

@@ -127,13 +127,12 @@ class SqsEndpoint implements AwsService {
     }
 
     private static String subject(SqsCall call) {
-        String member =
-                switch (call.action()) {
-                    case CREATE_QUEUE -> "QueueName";
-                    case START_MESSAGE_MOVE_TASK -> MoveActions.SOURCE;
-                    case CANCEL_MESSAGE_MOVE_TASK -> MoveActions.HANDLE;
-                    default -> "QueueUrl";
-                };
+        String member = switch (call.action()) {
+            case CREATE_QUEUE -> "QueueName";
+            case START_MESSAGE_MOVE_TASK -> MoveActions.SOURCE;
+            case CANCEL_MESSAGE_MOVE_TASK -> MoveActions.HANDLE;
+            default -> "QueueUrl";
+        };
         String queue = Strings.nullToEmpty(
                 call.parameters().json().path(member).stringValue(call.request().getRequestURI()));
         return queue.substring(Math.max(queue.lastIndexOf('/'), queue.lastIndexOf(':')) + 1);

@@ -27,19 +27,24 @@ class ArchiveController {
     @Schema(name = "ArchiveOverview", description = "All members are null on a server without an archive.")
     record OverviewReply(
             @Nullable ArchiveReply archive,
+
             @Schema(description = "The directory or the bucket.", example = "s3://backups/keptlog/") @Nullable
-                    String location,
+            String location,
+
             @Schema(
-                            description =
-                                    "For a directory, the user of the operating system as whom this server writes to it.",
-                            example = "keptlog")
-                    @Nullable
-                    String systemUser,
+                    description = "For a directory, the user of the operating system as whom this server writes to it.",
+                    example = "keptlog")
+            @Nullable
+            String systemUser,
+
             @Schema(description = "How far back a restore is meant to go: keptlog.archive.keep.") @Nullable
-                    Long keepSeconds,
+            Long keepSeconds,
+
             @Schema(description = "The oldest moment that can be restored. The newest is last_commit.") @Nullable
-                    Instant restorableFrom,
-            @Schema(description = "Why restorable_from is not known.") @Nullable String restorableFromUnknown) {}
+            Instant restorableFrom,
+
+            @Schema(description = "Why restorable_from is not known.") @Nullable
+            String restorableFromUnknown) {}
 
     @Operation(
             summary = "Show the archive's state, and the moments that can be restored",

@@ -45,7 +45,8 @@ class AttentionController {
     }
 
     record AttentionReply(
-            @Schema(description = "The worst first. Empty if all is well.") List<AttentionItem> findings) {}
+            @Schema(description = "The worst first. Empty if all is well.")
+            List<AttentionItem> findings) {}
 
     @Schema(description = "A finding, with the group, the bookie or the other subject that it is about, if any.")
     @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -71,10 +72,11 @@ class AttentionController {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     record FindingSubject(
             @Schema(
-                            description =
-                                    "inbox, schedule, group, sns_topic, token or access_key. Later releases may add kinds.",
-                            example = "schedule")
-                    String kind,
+                    description =
+                            "inbox, schedule, group, sns_topic, token or access_key. Later releases may add kinds.",
+                    example = "schedule")
+            String kind,
+
             @Nullable Integer streamId,
             @Nullable Integer topicId,
             @Nullable Integer userId) {
@@ -92,7 +94,9 @@ class AttentionController {
             String topicName,
             int id,
             String name,
-            @Nullable @Schema(description = "The group's name as an SQS queue, if it is one.") String queue) {
+
+            @Nullable @Schema(description = "The group's name as an SQS queue, if it is one.")
+            String queue) {
         static AffectedGroup of(GroupView group) {
             QueueEntry queue = group.entry().options().queue();
             return new AffectedGroup(

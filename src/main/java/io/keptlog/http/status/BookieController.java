@@ -106,11 +106,14 @@ class BookieController {
 
     public record RemovalReply(
             @Schema(example = "10.0.0.1:3181") String id,
+
             @Schema(
-                            description = "moving: ledgers may still need it; empty: none does, so stop it; removed.",
-                            example = "moving")
-                    String state,
-            @Schema(description = "Ledgers that still have entries on it.") long ledgers) {}
+                    description = "moving: ledgers may still need it; empty: none does, so stop it; removed.",
+                    example = "moving")
+            String state,
+
+            @Schema(description = "Ledgers that still have entries on it.")
+            long ledgers) {}
 
     @Schema(
             description = "A bookie that is registered, or that ledgers refer to. Metrics that it does not report are"
@@ -118,40 +121,60 @@ class BookieController {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record BookieReply(
             @Schema(example = "10.0.0.1:3181") String id,
+
             @Schema(
-                            description = "up, read_only or down: reported by its metrics; no_answer: registered, but"
-                                    + " its metrics cannot be read; unknown: not asked yet, or not reported; away:"
-                                    + " not registered.",
-                            example = "up")
-                    String status,
-            @Schema(description = "Whether it accepts new ledgers.") boolean writable,
+                    description = "up, read_only or down: reported by its metrics; no_answer: registered, but"
+                            + " its metrics cannot be read; unknown: not asked yet, or not reported; away:"
+                            + " not registered.",
+                    example = "up")
+            String status,
+
+            @Schema(description = "Whether it accepts new ledgers.")
+            boolean writable,
+
             @Schema(
-                            description = "Whether the bookie syncs its journal before it acknowledges a write:"
-                                    + " synced, not_synced, or unverified when its configuration cannot be read."
-                                    + " Only synced bookies store messages of persisted topics.",
-                            example = "synced")
-                    String journalSync,
-            @Schema(description = "Journal fsync latency, p50.", example = "0.4") @Nullable Double journalSyncP50Millis,
-            @Schema(description = "Journal fsync latency, p99.", example = "6.5") @Nullable Double journalSyncP99Millis,
-            @Schema(description = "Write groups that wait for an fsync of the journal.") @Nullable Long forceWriteQueue,
-            @Schema(description = "Entries being written.") @Nullable Long addsInProgress,
+                    description = "Whether the bookie syncs its journal before it acknowledges a write:"
+                            + " synced, not_synced, or unverified when its configuration cannot be read."
+                            + " Only synced bookies store messages of persisted topics.",
+                    example = "synced")
+            String journalSync,
+
+            @Schema(description = "Journal fsync latency, p50.", example = "0.4") @Nullable
+            Double journalSyncP50Millis,
+
+            @Schema(description = "Journal fsync latency, p99.", example = "6.5") @Nullable
+            Double journalSyncP99Millis,
+
+            @Schema(description = "Write groups that wait for an fsync of the journal.") @Nullable
+            Long forceWriteQueue,
+
+            @Schema(description = "Entries being written.") @Nullable
+            Long addsInProgress,
+
             @Schema(description = "Mean time of this broker's latest writes, if any.", example = "1.2") @Nullable
-                    Double addMillis,
+            Double addMillis,
+
             @Schema(
-                            description = "Ids of this broker's streams whose acknowledgements usually wait for this"
-                                    + " bookie, because it is the Qa-th to answer.",
-                            example = "[1]")
-                    List<Integer> decidesFor,
+                    description = "Ids of this broker's streams whose acknowledgements usually wait for this"
+                            + " bookie, because it is the Qa-th to answer.",
+                    example = "[1]")
+            List<Integer> decidesFor,
+
             @Schema(description = "Ledgers that BookKeeper marked because copies on this bookie are missing.")
-                    long underReplicatedLedgers,
+            long underReplicatedLedgers,
+
             @Schema(description = "Under-replicated ledgers on all bookies; only if BookKeeper's auditor runs here.")
-                    @Nullable
-                    Long auditorUnderReplicatedLedgers,
+            @Nullable
+            Long auditorUnderReplicatedLedgers,
+
             @Schema(description = "How full its fullest disk for ledgers is, from 0 to 1.", example = "0.42") @Nullable
-                    Double diskUsedRatio,
+            Double diskUsedRatio,
+
             @Schema(description = "Free space on all its disks for ledgers.", example = "412316860416") @Nullable
-                    Long diskFreeBytes,
-            @Schema(description = "Absent when no rack is configured.", example = "/rack-a") @Nullable String rack) {
+            Long diskFreeBytes,
+
+            @Schema(description = "Absent when no rack is configured.", example = "/rack-a") @Nullable
+            String rack) {
         static BookieReply of(BookieView view) {
             BookieSignals signals = view.signals();
             return new BookieReply(
@@ -176,8 +199,8 @@ class BookieController {
     @Schema(description = "The rack of a bookie, with its region in the name; null or absent to remove it.")
     public record RackRequest(
             @Schema(description = "1 to 64 letters, digits, dots, hyphens and underscores.", example = "rack-a")
-                    @Nullable
-                    String rack) {}
+            @Nullable
+            String rack) {}
 
     @Schema(
             description = "What the loss of a bookie would mean, based on the metadata of all ledgers (messages,"
@@ -186,19 +209,28 @@ class BookieController {
     public record DecommissionReply(
             @Schema(example = "10.0.0.1:3181") String id,
             boolean alive,
-            @Schema(description = "Whether streams and last_copies are empty.") boolean safe,
-            @Schema(description = "Other bookies that accept new ledgers.") int writableOthers,
+
+            @Schema(description = "Whether streams and last_copies are empty.")
+            boolean safe,
+
+            @Schema(description = "Other bookies that accept new ledgers.")
+            int writableOthers,
+
             @Schema(
-                            description = "Streams that could no longer create ledgers, because too few bookies, or"
-                                    + " too few racks where racks are enforced, would be left.")
-                    List<StrandedStream> streams,
-            @Schema(description = "Ledgers with entries on this bookie.") long ledgers,
+                    description = "Streams that could no longer create ledgers, because too few bookies, or"
+                            + " too few racks where racks are enforced, would be left.")
+            List<StrandedStream> streams,
+
+            @Schema(description = "Ledgers with entries on this bookie.")
+            long ledgers,
+
             @Schema(
-                            description = "Ledgers with entries that no other live bookie should have, and the labels"
-                                    + " that say what they belong to; at most 1000.")
-                    List<LastCopies> lastCopies,
+                    description = "Ledgers with entries that no other live bookie should have, and the labels"
+                            + " that say what they belong to; at most 1000.")
+            List<LastCopies> lastCopies,
+
             @Schema(description = "Ledgers that would have fewer than Qw copies until they are replicated again.")
-                    long underReplicated) {
+            long underReplicated) {
         static DecommissionReply of(DecommissionReport report) {
             return new DecommissionReply(
                     report.bookie(),

@@ -154,14 +154,22 @@ class DurabilityController {
 
     @Schema(description = "What recovery found and did. Ranges exclude their end; −1 where a range does not apply.")
     public record RecoveryReply(
-            @Schema(description = "Increases with each report and is never reused.") long id,
+            @Schema(description = "Increases with each report and is never reused.")
+            long id,
+
             @Schema(
-                            description = "Whether somebody should look at it: acknowledged messages may be lost or"
-                                    + " unreadable, and nobody has resolved the report.")
-                    boolean open,
-            @Schema(description = "When somebody resolved the report.") @Nullable Instant resolved,
+                    description = "Whether somebody should look at it: acknowledged messages may be lost or"
+                            + " unreadable, and nobody has resolved the report.")
+            boolean open,
+
+            @Schema(description = "When somebody resolved the report.") @Nullable
+            Instant resolved,
+
             Instant time,
-            @Schema(description = "null for a journal or the data directory.") @Nullable Integer streamId,
+
+            @Schema(description = "null for a journal or the data directory.") @Nullable
+            Integer streamId,
+
             @Nullable Integer topicId,
             @Nullable Integer partitionId,
             @Schema(example = "torn_tail") String found,
@@ -170,15 +178,20 @@ class DurabilityController {
             long toOffset,
             long fromPosition,
             long toPosition,
+
             @Schema(description = "Whether the range may contain messages that were acknowledged as persisted.")
-                    boolean acknowledgedPossible,
+            boolean acknowledgedPossible,
+
             @Schema(description = "Where the removed bytes are kept, relative to the data directory.") @Nullable
-                    String quarantineFile,
-            @Schema(description = "One sentence that describes what happened.") String detail,
+            String quarantineFile,
+
+            @Schema(description = "One sentence that describes what happened.")
+            String detail,
+
             @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(description = "Only in the report of a restore from an archive.")
-                    @Nullable
-                    RestoreReply restore) {
+            @Schema(description = "Only in the report of a restore from an archive.")
+            @Nullable
+            RestoreReply restore) {
         public static RecoveryReply of(KeptReport kept) {
             RecoveryReport report = kept.report();
             PartitionRef partition = report.partition();
@@ -208,18 +221,30 @@ class DurabilityController {
             description = "Whether the disk honours fsync, what a power failure could destroy right now, and which"
                     + " recovery reports are open.")
     public record DurabilityReply(
-            @Schema(description = "null when the server stores nothing on its own disk.") @Nullable DiskReply disk,
-            @Schema(description = "What a power failure could destroy right now, over all partitions.") AtRisk atRisk,
+            @Schema(description = "null when the server stores nothing on its own disk.") @Nullable
+            DiskReply disk,
+
+            @Schema(description = "What a power failure could destroy right now, over all partitions.")
+            AtRisk atRisk,
+
             int partitions,
-            @Schema(description = "Partitions that are fenced, damaged or read-only.") int faults,
-            @Schema(description = "The first ten of them, each with its reason.") List<String> faultReasons,
-            @Schema(description = "Recovery reports that nobody has resolved yet.") int openReports,
+
+            @Schema(description = "Partitions that are fenced, damaged or read-only.")
+            int faults,
+
+            @Schema(description = "The first ten of them, each with its reason.")
+            List<String> faultReasons,
+
+            @Schema(description = "Recovery reports that nobody has resolved yet.")
+            int openReports,
+
             @Schema(description = "Size of the data that recovery moved to quarantine; -1 when it is unknown.")
-                    long quarantineBytes,
+            long quarantineBytes,
+
             @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(description = "Only on a server with an archive.")
-                    @Nullable
-                    ArchiveReply archive) {
+            @Schema(description = "Only on a server with an archive.")
+            @Nullable
+            ArchiveReply archive) {
         public static DurabilityReply of(ServerDurability now, @Nullable ArchiveStatus archive) {
             return new DurabilityReply(
                     now.disk().map(DiskReply::of).orElse(null),
@@ -242,21 +267,26 @@ class DurabilityController {
             @Schema(example = "replicated") String consumerOffsetDurability,
             List<Failure> failures,
             List<Partition> partitions,
+
             @Schema(
-                            description =
-                                    "Damage and faults that are known already: those of the server that answers, and all open recovery reports.")
-                    List<String> problems,
-            @Schema(description = "null when the server stores nothing on its own disk.") @Nullable Device device,
+                    description =
+                            "Damage and faults that are known already: those of the server that answers, and all open recovery reports.")
+            List<String> problems,
+
+            @Schema(description = "null when the server stores nothing on its own disk.") @Nullable
+            Device device,
+
             @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(description = "Only on a server with an archive.")
-                    @Nullable
-                    ArchiveReply archive) {
+            @Schema(description = "Only on a server with an archive.")
+            @Nullable
+            ArchiveReply archive) {
         @Schema(name = "DiskVerdict")
         public record Device(
                 @Schema(
-                                description = "plausible, doubtful or volatile; GET /durability gives the reasons.",
-                                example = "plausible")
-                        String verdict,
+                        description = "plausible, doubtful or volatile; GET /durability gives the reasons.",
+                        example = "plausible")
+                String verdict,
+
                 @Schema(example = "[]") List<String> doubts) {
             static Device of(DiskProbeResult probe) {
                 return new Device(
@@ -270,15 +300,16 @@ class DurabilityController {
         @Schema(name = "FailureVerdict")
         public record Failure(
                 @Schema(
-                                description =
-                                        "process_crash, power_loss, device_loss, or loss_of_1_bookie and so on, or cluster_loss.",
-                                example = "power_loss")
-                        String failure,
+                        description =
+                                "process_crash, power_loss, device_loss, or loss_of_1_bookie and so on, or cluster_loss.",
+                        example = "power_loss")
+                String failure,
+
                 @Schema(
-                                description =
-                                        "kept, may_be_lost, lost, or unknown until copies or the archive are checked.",
-                                example = "may_be_lost")
-                        String verdict,
+                        description = "kept, may_be_lost, lost, or unknown until copies or the archive are checked.",
+                        example = "may_be_lost")
+                String verdict,
+
                 AtRisk atRisk) {}
 
         @Schema(name = "PartitionDurability")
@@ -286,16 +317,19 @@ class DurabilityController {
                 int partitionId,
                 U64 endOffset,
                 U64 persistedEndOffset,
+
                 @JsonInclude(JsonInclude.Include.NON_NULL)
-                        @Schema(description = "Only on a server with an archive: everything before it is there too.")
-                        @Nullable
-                        U64 archivedEndOffset,
+                @Schema(description = "Only on a server with an archive: everything before it is there too.")
+                @Nullable
+                U64 archivedEndOffset,
+
                 AtRisk atRisk,
+
                 @Schema(
-                                description = "open, fenced, damaged, read_only, closed, or unavailable when no broker"
-                                        + " of a cluster can tell.",
-                                example = "open")
-                        String state) {}
+                        description = "open, fenced, damaged, read_only, closed, or unavailable when no broker"
+                                + " of a cluster can tell.",
+                        example = "open")
+                String state) {}
 
         public static ExplainReply of(ExplainService.Explanation explanation) {
             return new ExplainReply(
@@ -324,10 +358,12 @@ class DurabilityController {
             int partitionId,
             U64 endOffset,
             U64 persistedEndOffset,
+
             @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(description = "Only on a server with an archive: everything before it is there too.")
-                    @Nullable
-                    U64 archivedEndOffset,
+            @Schema(description = "Only on a server with an archive: everything before it is there too.")
+            @Nullable
+            U64 archivedEndOffset,
+
             U64 epoch) {
         public static BarrierReply of(ProduceService.Flushed barrier, @Nullable Long archivedEnd) {
             return new BarrierReply(
@@ -345,11 +381,16 @@ class DurabilityController {
                     + " honours fsync, but it can detect many disks that do not.")
     public record DiskReply(
             Instant time,
-            @Schema(description = "plausible, doubtful or volatile.", example = "plausible") String verdict,
+
+            @Schema(description = "plausible, doubtful or volatile.", example = "plausible")
+            String verdict,
+
             @Schema(example = "ext4") String fileSystem,
+
             @Schema(description = "The device's write cache, as reported by the kernel.", example = "write back")
-                    @Nullable
-                    String writeCache,
+            @Nullable
+            String writeCache,
+
             @Nullable Sync sync,
             boolean directorySync,
             @Schema(description = "-1 when it is unknown.") long freeBytes,
@@ -379,11 +420,12 @@ class DurabilityController {
         @Schema(name = "DiskDoubt")
         public record Reason(
                 @Schema(
-                                description = "volatile_file_system, container_layer, sync_too_fast, barriers_off,"
-                                        + " remote_file_system, no_directory_sync, not_tried, sync_slow or"
-                                        + " little_space.",
-                                example = "sync_too_fast")
-                        String code,
+                        description = "volatile_file_system, container_layer, sync_too_fast, barriers_off,"
+                                + " remote_file_system, no_directory_sync, not_tried, sync_slow or"
+                                + " little_space.",
+                        example = "sync_too_fast")
+                String code,
+
                 String reason) {}
 
         public static DiskReply of(DiskProbeResult probe) {

@@ -128,11 +128,12 @@ class HealthIndicators {
     HealthIndicator diskHealthIndicator(DiskProbeCache disk) {
         return () -> {
             Health.Builder up = Health.up();
-            disk.last().ifPresent(probe -> up.withDetail("verdict", WireValues.word(probe.verdict()))
-                    .withDetail("file_system", probe.fileSystem())
-                    .withDetail(
-                            "doubts",
-                            probe.doubts().stream().map(d -> d.reason()).toList()));
+            disk.last()
+                    .ifPresent(probe -> up.withDetail("verdict", WireValues.word(probe.verdict()))
+                            .withDetail("file_system", probe.fileSystem())
+                            .withDetail(
+                                    "doubts",
+                                    probe.doubts().stream().map(d -> d.reason()).toList()));
             return up.build();
         };
     }

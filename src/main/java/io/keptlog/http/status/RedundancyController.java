@@ -57,28 +57,39 @@ class RedundancyController {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record ClusterStatusReply(
             @Schema(description = "Whether any one node could be lost now, without losing a message or the service.")
-                    boolean redundant,
-            @Schema(description = "Sentences that say why not.") List<String> reasons,
-            @Schema(description = "Empty if ZooKeeper and the bookies run separately.") List<NodeRolesReply> nodes,
+            boolean redundant,
+
+            @Schema(description = "Sentences that say why not.")
+            List<String> reasons,
+
+            @Schema(description = "Empty if ZooKeeper and the bookies run separately.")
+            List<NodeRolesReply> nodes,
+
             @Schema(
-                            description = "Every copy was written or read for damage within this time. Absent until"
-                                    + " all have been read once.",
-                            example = "86400")
-                    @Nullable
-                    Long oldestCheckSeconds,
+                    description = "Every copy was written or read for damage within this time. Absent until"
+                            + " all have been read once.",
+                    example = "86400")
+            @Nullable
+            Long oldestCheckSeconds,
+
             @Nullable HealingReply healing) {}
 
     @Schema(description = "An estimate of what is left to copy. Absent unless copies are being restored.")
     public record HealingReply(
-            @Schema(example = "1073741824") long bytesLeft, @Schema(example = "40") long secondsLeft) {}
+            @Schema(example = "1073741824") long bytesLeft,
+            @Schema(example = "40") long secondsLeft) {}
 
     public record NodeRolesReply(
             @Schema(example = "one:3100") String name,
+
             @Schema(
-                            description = "leader, follower or down; none on a node that is only bookie and broker.",
-                            example = "leader")
-                    String zookeeper,
+                    description = "leader, follower or down; none on a node that is only bookie and broker.",
+                    example = "leader")
+            String zookeeper,
+
             @Schema(description = "up, read_only or down; unknown while the answering node is cut off.", example = "up")
-                    String bookie,
-            @Schema(description = "up, down or unknown.", example = "up") String broker) {}
+            String bookie,
+
+            @Schema(description = "up, down or unknown.", example = "up")
+            String broker) {}
 }

@@ -87,12 +87,15 @@ class ReplicationController {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record ZooKeeperReply(
             @Schema(example = "zk-1:2181") String address,
-            @Schema(description = "Whether it answers and is part of the quorum.") boolean up,
+
+            @Schema(description = "Whether it answers and is part of the quorum.")
+            boolean up,
+
             @Schema(
-                            description = "leader, follower, observer or standalone; absent unless it is up.",
-                            example = "leader")
-                    @Nullable
-                    String role) {}
+                    description = "leader, follower, observer or standalone; absent unless it is up.",
+                    example = "leader")
+            @Nullable
+            String role) {}
 
     @Operation(
             summary = "List the partitions and their owners",
@@ -262,7 +265,7 @@ class ReplicationController {
             throw new KeptlogException(ErrorCode.NOT_FOUND, "'tenant' must be public, the only tenant.", "tenant");
         }
         // An error names the member of this path.
-        var unused = Identifier.parse(namespace, "namespace");
+        var _ = Identifier.parse(namespace, "namespace");
         return namespace;
     }
 
@@ -270,14 +273,16 @@ class ReplicationController {
     @Schema(description = "Which broker owns which partition.")
     public record OwnersReply(
             @Schema(description = "Number of partitions by broker.", example = "{\"broker-1\": 51, \"broker-2\": 49}")
-                    Map<String, Integer> owned,
+            Map<String, Integer> owned,
+
             @Schema(
-                            description = "Partitions that no live broker owns. They are unavailable until one takes"
-                                    + " them, usually within a few seconds.",
-                            example = "0")
-                    int withoutOwner,
+                    description = "Partitions that no live broker owns. They are unavailable until one takes"
+                            + " them, usually within a few seconds.",
+                    example = "0")
+            int withoutOwner,
+
             @Schema(description = "At most 1000, by stream, topic and partition.")
-                    List<OwnedPartitionReply> partitions) {
+            List<OwnedPartitionReply> partitions) {
 
         @Schema(name = "PartitionOwner")
         @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -285,8 +290,9 @@ class ReplicationController {
                 @Schema(example = "1") int streamId,
                 @Schema(example = "1") int topicId,
                 @Schema(example = "0") int partitionId,
+
                 @Schema(description = "Absent when no live broker owns it.", example = "broker-1") @Nullable
-                        String broker) {}
+                String broker) {}
 
         static OwnersReply of(List<PartitionOwner> all, Predicate<@Nullable String> listed) {
             var owned = new TreeMap<String, Integer>();
@@ -317,13 +323,19 @@ class ReplicationController {
             description = "Pulsar's persistence policies of a namespace. All zeros mean that the stream inherits the"
                     + " server's default.")
     public record PersistencePolicies(
-            @Schema(example = "3") @JsonProperty("bookkeeperEnsemble") @Nullable Integer bookkeeperEnsemble,
-            @Schema(example = "3") @JsonProperty("bookkeeperWriteQuorum") @Nullable Integer bookkeeperWriteQuorum,
-            @Schema(example = "2") @JsonProperty("bookkeeperAckQuorum") @Nullable Integer bookkeeperAckQuorum,
+            @Schema(example = "3") @JsonProperty("bookkeeperEnsemble") @Nullable
+            Integer bookkeeperEnsemble,
+
+            @Schema(example = "3") @JsonProperty("bookkeeperWriteQuorum") @Nullable
+            Integer bookkeeperWriteQuorum,
+
+            @Schema(example = "2") @JsonProperty("bookkeeperAckQuorum") @Nullable
+            Integer bookkeeperAckQuorum,
+
             @Schema(description = "For Pulsar's clients; has no effect.", example = "0.0")
-                    @JsonProperty("managedLedgerMaxMarkDeleteRate")
-                    @Nullable
-                    Double managedLedgerMaxMarkDeleteRate) {
+            @JsonProperty("managedLedgerMaxMarkDeleteRate")
+            @Nullable
+            Double managedLedgerMaxMarkDeleteRate) {
         static PersistencePolicies of(Optional<QuorumPolicy> policy) {
             return new PersistencePolicies(
                     policy.map(QuorumPolicy::ensembleSize).orElse(0),
@@ -339,14 +351,22 @@ class ReplicationController {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record ReplicationReply(
             int partitionId,
-            @Schema(description = "Applies to the next ledger.") QuorumPolicy policy,
+
+            @Schema(description = "Applies to the next ledger.")
+            QuorumPolicy policy,
+
             @Schema(description = "Oldest first.") List<Ledger> ledgers,
+
             @Schema(
-                            description = "The requested entries and the bookies they were written to: the one at"
-                                    + " position entry_id mod E of the ensemble, and the Qw − 1 that follow.")
-                    List<EntryReplication> entries,
-            @Schema(description = "Absent when the partition's owner does not answer.") @Nullable KeptDepthReply kept,
-            @Schema(description = "Only with depth=true.") @Nullable DepthReply depth) {
+                    description = "The requested entries and the bookies they were written to: the one at"
+                            + " position entry_id mod E of the ensemble, and the Qw − 1 that follow.")
+            List<EntryReplication> entries,
+
+            @Schema(description = "Absent when the partition's owner does not answer.") @Nullable
+            KeptDepthReply kept,
+
+            @Schema(description = "Only with depth=true.") @Nullable
+            DepthReply depth) {
         static ReplicationReply of(int partitionId, PartitionReplication replication, @Nullable DepthReport depth) {
             return new ReplicationReply(
                     partitionId,
@@ -362,11 +382,18 @@ class ReplicationController {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Ledger(
             long ledgerId,
-            @Schema(description = "Absent when the ledger is missing.") @Nullable QuorumPolicy policy,
+
+            @Schema(description = "Absent when the ledger is missing.") @Nullable
+            QuorumPolicy policy,
+
             long entries,
             boolean open,
-            @Schema(description = "BookKeeper does not know this ledger: its entries are lost.") boolean missing,
-            @Schema(description = "A new ensemble begins when a bookie is replaced.") List<LedgerEnsemble> ensembles) {
+
+            @Schema(description = "BookKeeper does not know this ledger: its entries are lost.")
+            boolean missing,
+
+            @Schema(description = "A new ensemble begins when a bookie is replaced.")
+            List<LedgerEnsemble> ensembles) {
         static Ledger of(LedgerReplication ledger) {
             return new Ledger(
                     ledger.ledgerId(),
@@ -381,25 +408,38 @@ class ReplicationController {
     }
 
     @Schema(description = "The bookies that store a ledger from this entry on.")
-    public record LedgerEnsemble(long firstEntryId, @Schema(example = "[\"10.0.0.1:3181\"]") List<String> bookies) {}
+    public record LedgerEnsemble(
+            long firstEntryId,
+            @Schema(example = "[\"10.0.0.1:3181\"]") List<String> bookies) {}
 
     public record RepairReply(
-            @Schema(description = "Missing copies that were restored.") long written,
-            @Schema(description = "Ledger fragments copied to other bookies because theirs is gone.") int replicated,
-            @Schema(description = "What could not be repaired.", example = "[]") List<String> failures,
-            @Schema(description = "The same entries, checked again.") DepthReply depth,
+            @Schema(description = "Missing copies that were restored.")
+            long written,
+
+            @Schema(description = "Ledger fragments copied to other bookies because theirs is gone.")
+            int replicated,
+
+            @Schema(description = "What could not be repaired.", example = "[]")
+            List<String> failures,
+
+            @Schema(description = "The same entries, checked again.")
+            DepthReply depth,
+
             @Schema(description = "With accept_loss: the ranges that readers now get as a gap.")
-                    List<DepthRangeReply> givenUp) {}
+            List<DepthRangeReply> givenUp) {}
 
     @Schema(
             description = "How many copies of each message exist, according to the bookies that should have one. The"
                     + " newest entries of an open ledger are left out until the bookies have had time to answer.")
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record DepthReply(
-            @Schema(description = "Entries that were checked.") long entries,
+            @Schema(description = "Entries that were checked.")
+            long entries,
+
             List<DepthRangeReply> ranges,
+
             @Schema(description = "The depth_from to continue with; absent at the end.", example = "17:1000") @Nullable
-                    String next) {
+            String next) {
         static DepthReply of(DepthReport report) {
             EntryPlace next = report.next();
             return new DepthReply(
@@ -416,15 +456,19 @@ class ReplicationController {
             long ledgerId,
             long firstEntryId,
             @Schema(description = "Inclusive.") long lastEntryId,
+
             @Schema(
-                            description = "full: Qw copies; below_write_quorum: fewer than Qw but more than Qa;"
-                                    + " at_ack_quorum: Qa copies; below_ack_quorum: fewer than Qa are proven; lost:"
-                                    + " all bookies have answered, and none has a good copy.",
-                            example = "at_ack_quorum")
-                    String depth,
+                    description = "full: Qw copies; below_write_quorum: fewer than Qw but more than Qa;"
+                            + " at_ack_quorum: Qa copies; below_ack_quorum: fewer than Qa are proven; lost:"
+                            + " all bookies have answered, and none has a good copy.",
+                    example = "at_ack_quorum")
+            String depth,
+
             QuorumPolicy policy,
             CopyCounts copies,
-            @Schema(description = "Bookies that should have a good copy and do not.") List<LackingBookie> lacking) {
+
+            @Schema(description = "Bookies that should have a good copy and do not.")
+            List<LackingBookie> lacking) {
         static DepthRangeReply of(DepthRange range) {
             return new DepthRangeReply(
                     range.fromOffset(),
@@ -445,12 +489,18 @@ class ReplicationController {
     public record CopyCounts(
             int present,
             int absent,
-            @Schema(description = "The bookie does not answer, or cannot tell.") int unreachable,
-            @Schema(description = "The digest does not match, or the bookie cannot read it.") int corrupt) {}
+
+            @Schema(description = "The bookie does not answer, or cannot tell.")
+            int unreachable,
+
+            @Schema(description = "The digest does not match, or the bookie cannot read it.")
+            int corrupt) {}
 
     public record LackingBookie(
             @Schema(example = "10.0.0.1:3181") String bookie,
-            @Schema(description = "absent, unreachable or corrupt.", example = "absent") String state) {}
+
+            @Schema(description = "absent, unreachable or corrupt.", example = "absent")
+            String state) {}
 
     @Schema(
             name = "KeptDepth",
@@ -458,15 +508,22 @@ class ReplicationController {
                     + " guarantee_write_quorum it also restores missing copies. No bookie is asked for this reply.")
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record KeptDepthReply(
-            @Schema(description = "The stream's guarantee_write_quorum.") boolean guaranteed,
+            @Schema(description = "The stream's guarantee_write_quorum.")
+            boolean guaranteed,
+
             MessageCounts messages,
+
             @Schema(description = "Messages with fewer than Qw copies; the first 100 ranges.")
-                    List<DepthRangeReply> ranges,
+            List<DepthRangeReply> ranges,
+
             @Schema(description = "Why missing copies could not be restored yet.", example = "[]")
-                    List<String> failures,
-            @Schema(description = "Copies restored since this broker became the owner.") long written,
+            List<String> failures,
+
+            @Schema(description = "Copies restored since this broker became the owner.")
+            long written,
+
             @Schema(description = "When the last check finished; absent before the first one.") @Nullable
-                    Instant lookedAt) {
+            Instant lookedAt) {
         static KeptDepthReply of(KeptDepth kept) {
             DepthCounts counts = kept.counts();
             return new KeptDepthReply(
@@ -486,10 +543,17 @@ class ReplicationController {
 
     @Schema(name = "DepthCounts", description = "Messages by the number of copies found.")
     public record MessageCounts(
-            @Schema(description = "Messages whose copies were checked.") long audited,
-            @Schema(description = "Fewer than Qw copies; includes the counts below.") long belowWriteQuorum,
+            @Schema(description = "Messages whose copies were checked.")
+            long audited,
+
+            @Schema(description = "Fewer than Qw copies; includes the counts below.")
+            long belowWriteQuorum,
+
             @Schema(description = "Exactly Qa copies.") long atAckQuorum,
+
             @Schema(description = "Fewer than Qa copies are proven, because bookies do not answer.")
-                    long belowAckQuorum,
-            @Schema(description = "No bookie has a good copy.") long lost) {}
+            long belowAckQuorum,
+
+            @Schema(description = "No bookie has a good copy.")
+            long lost) {}
 }

@@ -85,12 +85,14 @@ class SnapshotController {
 
     public record SnapshotRequest(
             @Schema(
-                            description = "Stored does not compress the files. All other values mean Deflated, which"
-                                    + " every program can read. Default Deflated.",
-                            example = "Deflated")
-                    @Nullable
-                    Method compression,
-            @Schema(description = "Default All.", example = "[\"All\"]") @Nullable List<Type> snapshotTypes) {
+                    description = "Stored does not compress the files. All other values mean Deflated, which"
+                            + " every program can read. Default Deflated.",
+                    example = "Deflated")
+            @Nullable
+            Method compression,
+
+            @Schema(description = "Default All.", example = "[\"All\"]") @Nullable
+            List<Type> snapshotTypes) {
         /** The compression methods that Iggy's clients can ask for. */
         public enum Method {
             @JsonProperty("Stored")

@@ -217,19 +217,25 @@ class SystemController {
     }
 
     @Schema(description = "The nodes of the cluster. A single node is a cluster of one.")
-    public record ClusterReply(@Schema(example = "single-node") String name, List<Node> nodes) {
+    public record ClusterReply(
+            @Schema(example = "single-node") String name, List<Node> nodes) {
         @Schema(name = "ClusterNode")
         public record Node(
-                @Schema(description = "The node's position in this list.") int replicaId,
+                @Schema(description = "The node's position in this list.")
+                int replicaId,
+
                 @Schema(example = "keptlog-1") String name,
                 @Schema(example = "127.0.0.1") String ip,
                 Endpoints endpoints,
-                @Schema(description = "leader or follower.", example = "leader") String role,
+
+                @Schema(description = "leader or follower.", example = "leader")
+                String role,
+
                 @Schema(
-                                description =
-                                        "Always healthy, for Iggy's clients. A broker that has died stays in the list until its ZooKeeper session ends. GET /cluster/status tells whether the brokers answer.",
-                                example = "healthy")
-                        String status) {}
+                        description =
+                                "Always healthy, for Iggy's clients. A broker that has died stays in the list until its ZooKeeper session ends. GET /cluster/status tells whether the brokers answer.",
+                        example = "healthy")
+                String status) {}
 
         @Schema(name = "NodeEndpoints", description = "Ports by transport; 0 when it is not available.")
         public record Endpoints(int tcp, int quic, int http, int websocket) {}
@@ -240,8 +246,13 @@ class SystemController {
                     + " microseconds.")
     public record StatsReply(
             long processId,
-            @Schema(description = "Percent.", example = "12.5") double cpuUsage,
-            @Schema(description = "Percent.", example = "40.0") double totalCpuUsage,
+
+            @Schema(description = "Percent.", example = "12.5")
+            double cpuUsage,
+
+            @Schema(description = "Percent.", example = "40.0")
+            double totalCpuUsage,
+
             @Schema(example = "210 MB") String memoryUsage,
             @Schema(example = "8 GB") String totalMemory,
             @Schema(example = "5 GB") String availableMemory,
@@ -261,11 +272,15 @@ class SystemController {
             @Schema(example = "Linux") String osName,
             @Schema(example = "6.8.0") String osVersion,
             @Schema(example = "6.8.0") String kernelVersion,
+
             @Schema(description = "The Iggy version whose HTTP API this server implements.", example = "0.8.0")
-                    String iggyServerVersion,
+            String iggyServerVersion,
+
             long iggyServerSemver,
+
             @Schema(description = "Always empty: the operating system caches messages.")
-                    Map<String, CacheMetrics> cacheMetrics,
+            Map<String, CacheMetrics> cacheMetrics,
+
             int threadsCount,
             @Schema(example = "80 GB") String freeDiskSpace,
             @Schema(example = "100 GB") String totalDiskSpace) {
@@ -317,33 +332,45 @@ class SystemController {
                     + " is null if nothing was measured in the interval.")
     public record StatsHistoryReply(
             @Schema(example = "5") int intervalSeconds,
-            @Schema(description = "When each interval ended, in seconds since 1970.") List<Long> times,
+
+            @Schema(description = "When each interval ended, in seconds since 1970.")
+            List<Long> times,
+
             @Schema(description = "Messages per second.") List<Double> producedMessages,
             @Schema(description = "Bytes per second.") List<Double> producedBytes,
             @Schema(description = "Messages per second.") List<Double> polledMessages,
-            @Schema(description = "Messages per second that workers got in claims.") List<Double> claimedMessages,
+
+            @Schema(description = "Messages per second that workers got in claims.")
+            List<Double> claimedMessages,
+
             @Schema(description = "Acknowledged messages that were not synced yet at the end of the interval.")
-                    List<Long> atRiskMessages,
+            List<Long> atRiskMessages,
+
             List<Long> atRiskBytes,
+
             @Schema(description = "From the append of a batch to its acknowledgement, for persisted writes.")
-                    Latencies persistedAck,
-            @Schema(description = "The same for replicated writes.") Latencies replicatedAck,
+            Latencies persistedAck,
+
+            @Schema(description = "The same for replicated writes.")
+            Latencies replicatedAck,
+
             @Schema(description = "Duration of an fsync.") Latencies sync) {
 
         @Schema(name = "LatencyHistory", description = "In microseconds.")
         public record Latencies(
                 @ArraySchema(
-                                schema =
-                                        @Schema(
-                                                types = {"integer", "null"},
-                                                format = "int64"))
-                        List<@Nullable Long> p50,
+                        schema =
+                                @Schema(
+                                        types = {"integer", "null"},
+                                        format = "int64"))
+                List<@Nullable Long> p50,
+
                 @ArraySchema(
-                                schema =
-                                        @Schema(
-                                                types = {"integer", "null"},
-                                                format = "int64"))
-                        List<@Nullable Long> p99) {
+                        schema =
+                                @Schema(
+                                        types = {"integer", "null"},
+                                        format = "int64"))
+                List<@Nullable Long> p99) {
             static Latencies of(List<Point> points, Function<Point, @Nullable Latency> which) {
                 List<@Nullable Long> p50 = new ArrayList<>(points.size());
                 List<@Nullable Long> p99 = new ArrayList<>(points.size());
@@ -383,10 +410,11 @@ class SystemController {
             @Schema(example = "127.0.0.1") String address,
             @Schema(example = "http") String transport,
             int consumerGroupsCount,
+
             @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(description = "Only when a single client is requested.")
-                    @Nullable
-                    List<Membership> consumerGroups) {
+            @Schema(description = "Only when a single client is requested.")
+            @Nullable
+            List<Membership> consumerGroups) {
         @Schema(name = "GroupMembership")
         public record Membership(int streamId, int topicId, int groupId) {}
 
@@ -397,12 +425,21 @@ class SystemController {
 
     public record OptionSpecReply(
             @Schema(example = "durability") String key,
-            @Schema(description = "string, bool, uint32 or uint64.", example = "string") String kind,
+
+            @Schema(description = "string, bool, uint32 or uint64.", example = "string")
+            String kind,
+
             @Schema(description = "The default value as bytes; numbers are little-endian.", example = "[0, 4, 0, 0]")
-                    List<Integer> defaultValue,
+            List<Integer> defaultValue,
+
             String description,
-            @Schema(description = "Whether it can be changed later.") boolean updatable,
-            @Schema(description = "Whether an update can return it to its default.") boolean resettable,
+
+            @Schema(description = "Whether it can be changed later.")
+            boolean updatable,
+
+            @Schema(description = "Whether an update can return it to its default.")
+            boolean resettable,
+
             @Schema(description = "Always false.") boolean secret,
             @Schema(description = "Always false.") boolean readOnly,
             @Schema(description = "Always false.") boolean critical) {

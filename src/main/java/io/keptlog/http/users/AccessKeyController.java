@@ -154,27 +154,36 @@ public class AccessKeyController {
 
     @Schema(example = "{\"stream\": \"orders\", \"name\": \"web\"}")
     public record CreateAccessKey(
-            @NotNull @Schema(description = "The name or the id of the stream.", example = "orders") String stream,
-            @NotNull @Schema(description = "1 to 64 bytes.", example = "web") String name,
+            @NotNull @Schema(description = "The name or the id of the stream.", example = "orders")
+            String stream,
+
+            @NotNull @Schema(description = "1 to 64 bytes.", example = "web")
+            String name,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "The name or the id of the owner. Default: the user in the path, or else you.")
-                    String user) {}
+            @Schema(description = "The name or the id of the owner. Default: the user in the path, or else you.")
+            String user) {}
 
     public record AccessKeyInfo(
             String name,
             String user,
             String stream,
-            @Schema(description = "The stream's id as 12 digits. It is part of every queue's URL.") String accountId,
+
+            @Schema(description = "The stream's id as 12 digits. It is part of every queue's URL.")
+            String accountId,
+
             String accessKeyId,
+
             @Nullable @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(description = "Only when the key is created.")
-                    String secretAccessKey,
-            @Schema(description = "Microseconds since the epoch.") long createdAt,
+            String secretAccessKey,
+
+            @Schema(description = "Microseconds since the epoch.")
+            long createdAt,
+
             @Nullable
-                    @JsonInclude(JsonInclude.Include.NON_NULL)
-                    @Schema(description = "Microseconds since the epoch; absent if the key never expires.")
-                    Long expiryAt) {
+            @JsonInclude(JsonInclude.Include.NON_NULL)
+            @Schema(description = "Microseconds since the epoch; absent if the key never expires.")
+            Long expiryAt) {
 
         static AccessKeyInfo of(AccessKey key, @Nullable String secret) {
             AccessKeyEntry entry = key.entry();

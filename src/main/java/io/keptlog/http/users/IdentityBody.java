@@ -16,18 +16,22 @@ import org.jspecify.annotations.Nullable;
 
 @Schema(description = "A token of this issuer that has all of these claims may act as the user.")
 public record IdentityBody(
-        @NotNull @Schema(description = "A name from the setting keptlog.issuers.", example = "company") String issuer,
+        @NotNull @Schema(description = "A name from the setting keptlog.issuers.", example = "company")
+        String issuer,
+
         @NotNull
-                @Schema(
-                        description = "1 to 10 claims, which must match exactly. A list matches if it has the value.",
-                        example = "{\"groups\": \"shop-operators\"}")
-                Map<String, @NotNull OptionText> claims,
+        @Schema(
+                description = "1 to 10 claims, which must match exactly. A list matches if it has the value.",
+                example = "{\"groups\": \"shop-operators\"}")
+        Map<String, @NotNull OptionText> claims,
+
         @Nullable
-                @Schema(
-                        description =
-                                "Must be true for a new identity whose claims anybody at a shared issuer can get, such as aud alone.",
-                        example = "false")
-                Boolean allowAnybody,
+        @Schema(
+                description =
+                        "Must be true for a new identity whose claims anybody at a shared issuer can get, such as aud alone.",
+                example = "false")
+        Boolean allowAnybody,
+
         @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable Object> others) {
 
     static List<Wanted> parse(List<IdentityBody> bodies) {

@@ -85,16 +85,20 @@ class IdentityController {
             String audience,
             String clientId,
             String scope,
+
             @Schema(
-                            description =
-                                    "The console may call this address. It is null until the server has read the issuer's discovery.")
-                    @Nullable
-                    String tokenEndpoint) {}
+                    description =
+                            "The console may call this address. It is null until the server has read the issuer's discovery.")
+            @Nullable
+            String tokenEndpoint) {}
 
     record TokenExplanation(
             boolean accepted,
             String reason,
-            @Schema(description = "The users whom the token can act as.") List<String> users,
+
+            @Schema(description = "The users whom the token can act as.")
+            List<String> users,
+
             @Schema(description = "The values that an identity can match, if the token is valid.")
-                    Map<String, List<String>> claims) {}
+            Map<String, List<String>> claims) {}
 }

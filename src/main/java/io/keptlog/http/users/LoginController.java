@@ -91,10 +91,14 @@ public class LoginController {
         return IdentityInfo.of(sessions.issue(owner));
     }
 
-    public record IdentityInfo(@Schema(description = "User id; root is 0.") int userId, AccessToken accessToken) {
+    public record IdentityInfo(
+            @Schema(description = "User id; root is 0.") int userId, AccessToken accessToken) {
         public record AccessToken(
-                @Schema(description = "Send it as 'Authorization: Bearer <token>'.") String token,
-                @Schema(description = "Expiry, in seconds since the epoch.") long expiry) {}
+                @Schema(description = "Send it as 'Authorization: Bearer <token>'.")
+                String token,
+
+                @Schema(description = "Expiry, in seconds since the epoch.")
+                long expiry) {}
 
         public static IdentityInfo of(Sessions.Issued issued) {
             return new IdentityInfo(issued.userId(), new AccessToken(issued.token(), issued.expirySeconds()));
@@ -121,7 +125,8 @@ public class LoginController {
 
     /** An access token to refresh, or a personal access token to log in with. */
     public record TokenRequest(
-            @NotNull @Schema(description = "The complete token.", example = "YOUR_TOKEN") String token) {
+            @NotNull @Schema(description = "The complete token.", example = "YOUR_TOKEN")
+            String token) {
         @Override
         public String toString() {
             return "TokenRequest[]";

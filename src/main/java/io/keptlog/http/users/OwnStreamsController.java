@@ -40,7 +40,9 @@ class OwnStreamsController {
     record OwnStream(
             int id,
             @Schema(example = "orders") String name,
-            @Schema(description = "Only the topics that your permissions name.") List<OwnTopic> topics) {
+
+            @Schema(description = "Only the topics that your permissions name.")
+            List<OwnTopic> topics) {
         static OwnStream of(StreamEntry stream, Permissions held) {
             return new OwnStream(
                     stream.id(),

@@ -119,29 +119,32 @@ public class TokenController {
 
     @Schema(example = "{\"name\": \"build\", \"expiry\": 0}")
     public record CreateTokenRequest(
-            @NotNull @Schema(description = "3 to 30 bytes.", example = "build") String name,
+            @NotNull @Schema(description = "3 to 30 bytes.", example = "build")
+            String name,
+
             @Nullable
-                    @Schema(
-                            description = "Lifetime in microseconds. 0 or absent: the server's default (never"
-                                    + " expires). 18446744073709551615: never expires.")
-                    U64 expiry,
+            @Schema(
+                    description = "Lifetime in microseconds. 0 or absent: the server's default (never"
+                            + " expires). 18446744073709551615: never expires.")
+            U64 expiry,
+
             @Nullable
-                    @Schema(
-                            description =
-                                    "The name or the id of the owner. Default: the user in the path, or else you.")
-                    String user) {}
+            @Schema(description = "The name or the id of the owner. Default: the user in the path, or else you.")
+            String user) {}
 
     public record TokenInfo(
             String name,
+
             @Nullable
-                    @Schema(description = "Expiry in microseconds since the epoch; null when the token never expires.")
-                    Long expiryAt) {
+            @Schema(description = "Expiry in microseconds since the epoch; null when the token never expires.")
+            Long expiryAt) {
         public static TokenInfo of(TokenEntry token) {
             return new TokenInfo(token.name(), token.expiryAtMicros() < 0 ? null : token.expiryAtMicros());
         }
     }
 
-    public record RawToken(@Schema(description = "Shown only once.") String token) {
+    public record RawToken(
+            @Schema(description = "Shown only once.") String token) {
         @Override
         public String toString() {
             return "RawToken[]";

@@ -330,17 +330,23 @@ public class UserController {
     /** Lengths are checked in UTF-8 bytes. */
     @Schema(example = "{\"username\": \"orders-writer\", \"password\": \"a long password\", " + PERMISSIONS_EXAMPLE)
     public record CreateUserRequest(
-            @NotNull @Schema(description = "3 to 50 bytes.", example = "orders-writer") String username,
+            @NotNull @Schema(description = "3 to 50 bytes.", example = "orders-writer")
+            String username,
+
             @Nullable
-                    @Schema(
-                            description = "3 to 100 bytes. Required unless the user has identities.",
-                            example = "a long password")
-                    String password,
-            @Nullable @Schema(description = "Default active.") UserStatus status,
+            @Schema(
+                    description = "3 to 100 bytes. Required unless the user has identities.",
+                    example = "a long password")
+            String password,
+
+            @Nullable @Schema(description = "Default active.")
+            UserStatus status,
+
             @Nullable Permissions permissions,
             @Nullable List<@NotNull @Valid IdentityBody> identities,
+
             @Nullable @Schema(description = "Must be empty: there are no user options.", example = "{}")
-                    Map<String, @NotNull OptionText> options) {
+            Map<String, @NotNull OptionText> options) {
         @Override
         public String toString() {
             return "CreateUserRequest[" + username + "]";
@@ -350,8 +356,9 @@ public class UserController {
     public record UserDetails(
             @JsonUnwrapped UserInfo user,
             @Nullable Permissions permissions,
+
             @Nullable @JsonInclude(JsonInclude.Include.NON_NULL) @Schema(description = "Absent if there are none.")
-                    List<Identity> identities) {
+            List<Identity> identities) {
         public static UserDetails of(UserEntry user) {
             return new UserDetails(
                     UserInfo.of(user), user.permissions(), user.identities().isEmpty() ? null : user.identities());
@@ -375,7 +382,9 @@ public class UserController {
 
     public record ChangePasswordRequest(
             @NotNull @Schema(example = "a long password") String currentPassword,
-            @NotNull @Schema(description = "3 to 100 bytes.", example = "a longer password") String newPassword) {
+
+            @NotNull @Schema(description = "3 to 100 bytes.", example = "a longer password")
+            String newPassword) {
         @Override
         public String toString() {
             return "ChangePasswordRequest[]";
@@ -383,7 +392,8 @@ public class UserController {
     }
 
     public record ResetPasswordRequest(
-            @NotNull @Schema(description = "3 to 100 bytes.", example = "a long password") String newPassword) {
+            @NotNull @Schema(description = "3 to 100 bytes.", example = "a long password")
+            String newPassword) {
         @Override
         public String toString() {
             return "ResetPasswordRequest[]";
@@ -392,10 +402,15 @@ public class UserController {
 
     public record UserInfo(
             int id,
-            @Schema(description = "Microseconds since the epoch.") long createdAt,
+
+            @Schema(description = "Microseconds since the epoch.")
+            long createdAt,
+
             UserStatus status,
             String username,
-            @Schema(description = "Always empty: there are no user options.") Map<String, String> options) {
+
+            @Schema(description = "Always empty: there are no user options.")
+            Map<String, String> options) {
         public static UserInfo of(UserEntry user) {
             return new UserInfo(
                     user.id(), user.createdAtMicros(), UserStatus.of(user.active()), user.username(), Map.of());
@@ -413,12 +428,17 @@ public class UserController {
     @FlatUpdate
     @SentByIggy(FIELD)
     public record UpdateUserRequest(
-            @Nullable @Schema(description = "3 to 50 bytes.", example = "orders-writer") String username,
+            @Nullable @Schema(description = "3 to 50 bytes.", example = "orders-writer")
+            String username,
+
             @Nullable UserStatus status,
+
             @Nullable @Schema(description = "Must be empty: there are no user options.", example = "{}")
-                    Map<String, @NotNull OptionText> options,
+            Map<String, @NotNull OptionText> options,
+
             @Nullable @Schema(description = "Must be empty: no member has a default to return to.", example = "[]")
-                    Set<@NotNull String> reset,
+            Set<@NotNull String> reset,
+
             @Schema(hidden = true) @JsonAnySetter @Nullable Map<String, @Nullable OptionText> others) {
         void requireKnownMembers() {
             OptionText.texts(others).keySet().stream()

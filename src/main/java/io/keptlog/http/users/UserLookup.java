@@ -70,10 +70,13 @@ class UserLookup {
             throw new KeptlogException(
                     ErrorCode.INVALID_COMMAND, "The path and the member 'user' name different users.", "user");
         }
-        RouteExtras.check(request, response, () -> Stream.of("user", "username", FIELD)
-                .map(name -> Setting.of(
-                        name, "For another user, begin the path with /users/NAME.", text -> means(text, user)))
-                .toList());
+        RouteExtras.check(
+                request,
+                response,
+                () -> Stream.of("user", "username", FIELD)
+                        .map(name -> Setting.of(
+                                name, "For another user, begin the path with /users/NAME.", text -> means(text, user)))
+                        .toList());
         return new Owner(user, actor);
     }
 

@@ -140,7 +140,7 @@ public final class Needs {
         for (GroupEntry group : topic.groups().values()) {
             if (group.protectsJobs()
                     && results(partition, group, fromOffset, toOffset).offsets().length > 0) {
-                boolean unused = router.call(
+                boolean _ = router.call(
                         partition,
                         group.id(),
                         new ClaimCall.NoteResultLoss(ResultLoss.Cause.DISK_SPACE),

@@ -497,7 +497,12 @@ public enum TopicOption {
      * @param explicit whether a client set it; otherwise it is the server's default
      * @param declaredBy "code" or "file" if one of those has set this option of a group, and otherwise null
      */
-    public record OptionValue(String key, String kind, String value, boolean explicit, @Nullable String declaredBy) {
+    public record OptionValue(
+            String key,
+            String kind,
+            String value,
+            boolean explicit,
+            @Nullable String declaredBy) {
         public OptionValue(String key, String kind, String value, boolean explicit) {
             this(key, kind, value, explicit, null);
         }

@@ -113,15 +113,14 @@ final class Report {
 
     void schedule(CodeSchedules.Step step) {
         String name = step.after().name();
-        String predicate =
-                switch (step.action()) {
-                    case CREATED -> "is set, as the code says.";
-                    case CHANGED -> "has changed, as the code says.";
-                    case RESUMED -> "runs again, because the code declares it.";
-                    case DROPPED -> "is paused, because no live worker has declared it for " + LIVE + ".";
-                    case REPLACED -> "is paused, because the code declares another instead.";
-                    case ADOPTED -> null;
-                };
+        String predicate = switch (step.action()) {
+            case CREATED -> "is set, as the code says.";
+            case CHANGED -> "has changed, as the code says.";
+            case RESUMED -> "runs again, because the code declares it.";
+            case DROPPED -> "is paused, because no live worker has declared it for " + LIVE + ".";
+            case REPLACED -> "is paused, because the code declares another instead.";
+            case ADOPTED -> null;
+        };
         if (predicate != null) {
             String text = "The schedule '" + name + "' of the " + subject + " " + predicate;
             changes.add(new Change(Change.Kind.SCHEDULE, name, stateOf(step.before()), stateOf(step.after()), text));

@@ -51,7 +51,8 @@ public final class ChosenSecrets {
      * @param marks the first identifies what a client sends. A key has a second one, of its secret without its id
      * @param markOf040 null for a password or an identity, which that release did not note
      */
-    record Secret(String holder, List<String> marks, @Nullable String markOf040) {
+    record Secret(
+            String holder, List<String> marks, @Nullable String markOf040) {
         static Secret ofKey(UserEntry user, String name, int streamId, String id, String secret) {
             return new Secret(
                     DeclaredSecrets.keyOf(user, name),

@@ -52,7 +52,7 @@ public record DefinitionsFile(String text, Map<String, String> variables, String
             throws IOException {
         String text = text(in, "The definitions file");
         var variables = new HashMap<String, String>();
-        var unused = FileParser.parse(
+        var _ = FileParser.parse(
                 text,
                 reference -> variables.computeIfAbsent(
                         reference,
@@ -72,12 +72,11 @@ public record DefinitionsFile(String text, Map<String, String> variables, String
     }
 
     public static KeptlogException unreadable(String path, Exception cause) {
-        String why =
-                switch (cause) {
-                    case NoSuchFileException e -> "it does not exist";
-                    case AccessDeniedException e -> "permission denied";
-                    default -> String.valueOf(cause.getMessage());
-                };
+        String why = switch (cause) {
+            case NoSuchFileException e -> "it does not exist";
+            case AccessDeniedException e -> "permission denied";
+            default -> String.valueOf(cause.getMessage());
+        };
         return new KeptlogException(ErrorCode.BAD_REQUEST, "The file " + path + " cannot be read: " + why + ".");
     }
 

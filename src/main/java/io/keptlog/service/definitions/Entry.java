@@ -130,7 +130,7 @@ record Entry(String name, int line, @Nullable String text, String written, Map<S
     }
 
     void check(Runnable call) {
-        var unused = located(() -> {
+        var _ = located(() -> {
             call.run();
             return this;
         });

@@ -423,9 +423,9 @@ public final class GroupPlanner {
         GroupEntry group = one.drafted(draft);
         Map<String, String> present = old == null ? Map.of() : GroupTexts.values(before, one.topic, old);
         Map<String, String> wanted = GroupTexts.values(after, one.topic, group);
-        var changed = new HashSet<>(
-                Maps.filterEntries(wanted, value -> !value.getValue().equals(present.get(value.getKey())))
-                        .keySet());
+        var changed = new HashSet<>(Maps.filterEntries(
+                        wanted, value -> !value.getValue().equals(present.get(value.getKey())))
+                .keySet());
         if (changed.remove(TARGET_QUEUE)) {
             changed.add(TARGET_TOPIC);
         }

@@ -98,18 +98,17 @@ final class Conditions {
     }
 
     private static Predicate<Object> onText(String operator, JsonNode operand) {
-        Function<String, Predicate<String>> compile =
-                switch (operator) {
-                    case "prefix" -> prefix -> value -> value.startsWith(prefix);
-                    case "suffix" -> suffix -> value -> value.endsWith(suffix);
-                    case "equals-ignore-case" -> wanted -> wanted::equalsIgnoreCase;
-                    case "wildcard" -> Conditions::wildcard;
-                    default ->
-                        throw invalid(
-                                "the operator " + SqsException.quoted(operator)
-                                        + " is not supported here. Use prefix, suffix,"
-                                        + " equals-ignore-case or wildcard, alone or inside anything-but, or else numeric, cidr or exists");
-                };
+        Function<String, Predicate<String>> compile = switch (operator) {
+            case "prefix" -> prefix -> value -> value.startsWith(prefix);
+            case "suffix" -> suffix -> value -> value.endsWith(suffix);
+            case "equals-ignore-case" -> wanted -> wanted::equalsIgnoreCase;
+            case "wildcard" -> Conditions::wildcard;
+            default ->
+                throw invalid(
+                        "the operator " + SqsException.quoted(operator)
+                                + " is not supported here. Use prefix, suffix,"
+                                + " equals-ignore-case or wildcard, alone or inside anything-but, or else numeric, cidr or exists");
+        };
         Predicate<String> test = compile.apply(text(operator, operand));
         return value -> value instanceof String text && test.test(text);
     }

@@ -50,7 +50,8 @@ public final class Backlogs {
      * @param ends the exclusive end of the backlog in each chosen partition
      * @param time the time that the ends stand for, in a form that means the same in a later call; null for an offset
      */
-    public record Limit(Map<PartitionSpec, Long> ends, @Nullable String time) {}
+    public record Limit(
+            Map<PartitionSpec, Long> ends, @Nullable String time) {}
 
     /**
      * @param text as the option {@code start}
@@ -119,9 +120,10 @@ public final class Backlogs {
 
     private boolean storesOffsets(Group group) {
         return !group.entry().storesJobs()
-                && group.topic().specs().stream().anyMatch(partition -> offsets.find(OffsetService.Place.ofGroup(
-                                partition, group.entry().id()))
-                        .isPresent());
+                && group.topic().specs().stream()
+                        .anyMatch(partition -> offsets.find(OffsetService.Place.ofGroup(
+                                        partition, group.entry().id()))
+                                .isPresent());
     }
 
     private List<PartitionSpec> partitions(GroupName name, @Nullable Long partitionId) {

@@ -96,7 +96,7 @@ public final class DeadLetterService implements DeadLetterActions {
     }
 
     public void await(Pending pending) {
-        ProduceService.Receipt unused = produce.await(pending);
+        ProduceService.Receipt _ = produce.await(pending);
     }
 
     @Override
@@ -139,7 +139,7 @@ public final class DeadLetterService implements DeadLetterActions {
                 openLogs.require(place, Deadline.inMillis(OPENING_MAX_MILLIS), ErrorCode.TRANSIENT_NOT_ACCEPTED);
         var maker = new DeadLetterHeaders.Group(group.id(), group.name());
         var states = new HashMap<Long, CopyState>();
-        List<Gap> unused = new JobMessages(catalog, openLogs, log, offsets, Map.of())
+        List<Gap> _ = new JobMessages(catalog, openLogs, log, offsets, Map.of())
                 .forEach((index, message, attributes) -> {
                     long original = Objects.requireNonNull(originals.get(offsets[index]));
                     states.put(
@@ -258,7 +258,7 @@ public final class DeadLetterService implements DeadLetterActions {
             if (earlier != null) {
                 // A failover can lose an unconfirmed copy and store the next one. The repetition of the lost copy would
                 // then come after it. On one node, this returns at once.
-                var unused = earlier.appended().awaitReplicated(Deadline.inMillis(CONFIRMING_MAX_MILLIS));
+                var _ = earlier.appended().awaitReplicated(Deadline.inMillis(CONFIRMING_MAX_MILLIS));
             }
             Pending pending =
                     produce.whileOpen(target, open -> appendCopy(message, attributes, partitionId, open, identity));

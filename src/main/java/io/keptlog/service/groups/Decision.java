@@ -158,7 +158,7 @@ final class Decision {
         }
         var ofTask = MessageSearch.forTask(task);
         var matches = LongStream.builder();
-        List<Gap> unused = messages.apply(partition, offsets).forEach((index, message, attributes) -> {
+        List<Gap> _ = messages.apply(partition, offsets).forEach((index, message, attributes) -> {
             LongComputation.awaitTimeSlice();
             if (ofTask.matches(message)) {
                 matches.add(offsets[index]);

@@ -40,7 +40,10 @@ final class EarlierClaims {
     }
 
     /** Exactly one of {@code taken} and {@code failure} is set. */
-    private record Reply(PartitionSpec partition, @Nullable Taken taken, @Nullable RuntimeException failure) {
+    private record Reply(
+            PartitionSpec partition,
+            @Nullable Taken taken,
+            @Nullable RuntimeException failure) {
         boolean rulesOutRepeat() {
             return taken != null && taken.grant().isEmpty() && taken.grant().repeat() == null;
         }

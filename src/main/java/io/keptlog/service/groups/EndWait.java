@@ -102,12 +102,12 @@ final class EndWait {
         var returned = new CountDownLatch(1);
         open.forEach((partition, offsets) -> Thread.ofVirtual().name("job-wait").start(() -> {
             try {
-                long[] unused = ask(partition, offsets, step);
+                long[] _ = ask(partition, offsets, step);
             } finally {
                 returned.countDown();
             }
         }));
-        boolean unused = step.await(returned);
+        boolean _ = step.await(returned);
         // These calls also end the waits in the other partitions.
         collect();
     }

@@ -189,7 +189,7 @@ public final class EndedJobs {
                     ? new long[] {toOffset}
                     : Arrays.stream(found.offsets()).sorted().toArray();
             var read = new HashMap<Long, Candidate>();
-            List<Gap> unused = lookup.messages(log, offsets, Map.of())
+            List<Gap> _ = lookup.messages(log, offsets, Map.of())
                     .forEach((index, message, attributes) -> read.put(
                             offsets[index],
                             new Candidate(

@@ -27,7 +27,11 @@ import tools.jackson.databind.util.ByteBufferBackedInputStream;
  * @param args the text that Celery's sender has written for logs, in which it may have hidden secrets
  * @param kwargs the same for the keyword arguments
  */
-public record FrameworkTask(String name, @Nullable String id, @Nullable String args, @Nullable String kwargs) {
+public record FrameworkTask(
+        String name,
+        @Nullable String id,
+        @Nullable String args,
+        @Nullable String kwargs) {
     private static final int NAME_MAX_CHARS = 255;
     /** Celery itself cuts the arguments at about 1,024 characters, unless it is told otherwise. */
     private static final int ARGUMENTS_MAX_CHARS = 2_048;

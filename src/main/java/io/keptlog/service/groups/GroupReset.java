@@ -158,7 +158,7 @@ public final class GroupReset {
     }
 
     private void moveOffsetBack(GroupView group, PartitionLog log, StartPoint start) {
-        boolean unused = openLogs.rewind(log.spec(), Deadline.in(timeout), () -> {
+        boolean _ = openLogs.rewind(log.spec(), Deadline.in(timeout), () -> {
             long next = nextOffset(log, start);
             boolean movesBack = offsets.find(place(group, log)).orElse(-1) >= next;
             if (movesBack) {
@@ -223,7 +223,7 @@ public final class GroupReset {
         GroupView group = groups.get(name.stream(), name.topic(), name.group());
         logs(group).forEach(log -> {
             try {
-                long unused = call(group, log, new ClaimCall.Purge());
+                long _ = call(group, log, new ClaimCall.Purge());
             } catch (KeptlogException e) {
                 if (!PURGED_BY_OFFSET.contains(e.code())) {
                     throw e;

@@ -169,7 +169,7 @@ public final class GroupServices implements GroupActions {
 
     @Override
     public void read(PartitionLog log, long[] offsets, ObjLongConsumer<RecordReader> visitor) {
-        List<Gap> unused = new JobMessages(catalog, openLogs, log, offsets, Map.of())
+        List<Gap> _ = new JobMessages(catalog, openLogs, log, offsets, Map.of())
                 .forEach((index, message, attributes) -> visitor.accept(message, offsets[index]));
     }
 

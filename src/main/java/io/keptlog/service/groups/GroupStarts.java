@@ -60,7 +60,7 @@ public final class GroupStarts {
     /** Makes a change that may need offsets. The logs are asked before, because other changes wait for a decision. */
     <C extends CatalogChange> C change(BiFunction<CatalogState, Lookup, C> decide) {
         var lookup = new Lookup();
-        C unused = decide.apply(lookup.known.get(), lookup);
+        C _ = decide.apply(lookup.known.get(), lookup);
         return catalog.change(state -> decide.apply(state, lookup));
     }
 
@@ -77,8 +77,9 @@ public final class GroupStarts {
         for (StreamEntry stream : state.streams().values()) {
             for (TopicEntry topic : stream.topics().values()) {
                 boolean hasLosses = !topic.carrySpecs().isEmpty()
-                        && topic.specs().stream().anyMatch(partition -> !losses(state, partition, reported)
-                                .isEmpty());
+                        && topic.specs().stream()
+                                .anyMatch(partition ->
+                                        !losses(state, partition, reported).isEmpty());
                 for (GroupEntry group : topic.groups().values()) {
                     try {
                         if (group.protectsJobs() && (group.starts() == null || hasLosses)) {
@@ -193,8 +194,11 @@ public final class GroupStarts {
 
         private GroupEntry upToDate(TopicEntry topic, GroupEntry group) {
             GroupEntry old = stored(topic, group);
-            return withStarts(topic, old, partition -> Objects.requireNonNull(old.startIn(partition))
-                    .counting(losses(known.get(), partition, reported)));
+            return withStarts(
+                    topic,
+                    old,
+                    partition -> Objects.requireNonNull(old.startIn(partition))
+                            .counting(losses(known.get(), partition, reported)));
         }
 
         /** The entry with offsets for the time that an earlier release has stored. */

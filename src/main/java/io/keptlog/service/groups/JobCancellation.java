@@ -97,7 +97,7 @@ public final class JobCancellation {
             int[] size = {0};
             // A finished last job has no counts once its group has forgotten some ends, so its message must tell.
             if (job.status().end() != null && job.group().claimed()) {
-                List<Gap> unused = job.messages().forEach((index, message, attributes) -> {
+                List<Gap> _ = job.messages().forEach((index, message, attributes) -> {
                     JobOptions options = message.jobOptions();
                     size[0] = options.isLast() ? options.batchJobs() : 0;
                 });

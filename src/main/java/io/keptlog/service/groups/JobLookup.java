@@ -297,7 +297,7 @@ public final class JobLookup {
     /** Fails if the message at this offset has another id. A message that retention has deleted passes. */
     void requireNoOtherId(PartitionLog log, long offset, MessageSearch id) {
         if (offset < log.status().visibleEnd()) {
-            List<Gap> unused = messages(log, new long[] {offset}, Map.of()).forEach((index, message, attributes) -> {
+            List<Gap> _ = messages(log, new long[] {offset}, Map.of()).forEach((index, message, attributes) -> {
                 if (!id.matches(message)) {
                     throw Objects.requireNonNull(Answer.no(offset, ANOTHER_ID).error);
                 }
@@ -318,7 +318,7 @@ public final class JobLookup {
         }
         Map<Long, UUID> ids = new HashMap<>();
         try {
-            List<Gap> unused = messages(log, offsets, Map.of())
+            List<Gap> _ = messages(log, offsets, Map.of())
                     .forEach((index, message, attributes) ->
                             ids.put(offsets[index], new UUID(message.idHigh(), message.idLow())));
         } catch (KeptlogException e) {

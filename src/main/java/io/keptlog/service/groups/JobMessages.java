@@ -147,7 +147,7 @@ public final class JobMessages {
             return false;
         }
         var found = new AtomicBoolean();
-        List<Gap> unused = new ChosenMessages(copyLog, new long[] {copy.offset()}).forEach((one, message) -> {
+        List<Gap> _ = new ChosenMessages(copyLog, new long[] {copy.offset()}).forEach((one, message) -> {
             EventAttributes attributes = message.attributes();
             if (DeadLetterHeaders.isCopyOf(attributes, log.spec(), null, offsets[index])) {
                 found.set(true);

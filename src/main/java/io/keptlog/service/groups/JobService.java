@@ -162,7 +162,7 @@ public final class JobService {
 
     private static List<Listed> matches(Part part, MessageSearch search) {
         var matches = new ArrayList<Listed>();
-        var unused = part.messages().forEach((index, message, attributes) -> {
+        var _ = part.messages().forEach((index, message, attributes) -> {
             LongComputation.awaitTimeSlice();
             if (search.matches(message)) {
                 matches.add(part.jobs().get(index));
@@ -243,7 +243,11 @@ public final class JobService {
      * @param bound the jobs that a dry run has counted, or those that another call has not reached. It is null for named
      *     jobs, and for a call that is complete
      */
-    public record Outcome(long count, boolean more, boolean groupIsPaused, @Nullable JobBound bound) {}
+    public record Outcome(
+            long count,
+            boolean more,
+            boolean groupIsPaused,
+            @Nullable JobBound bound) {}
 
     /** One call passes each job once, so it does not retry again what fails meanwhile. */
     public Outcome decide(GroupName name, Action action, Selection selection, boolean dryRun) {
@@ -361,13 +365,11 @@ public final class JobService {
         if (offsets[offsets.length - 1] >= log.status().visibleEnd()) {
             throw otherMessage(partition, offsets[offsets.length - 1], "does not exist");
         }
-        var unused = new JobMessages(catalog, openLogs, log, offsets, Map.of())
-                .forEach((index, message, attributes) -> {
-                    if (!byOffset.getOrDefault(offsets[index], List.of()).stream()
-                            .allMatch(job -> job.id.matches(message))) {
-                        throw otherMessage(partition, offsets[index], "has another id");
-                    }
-                });
+        var _ = new JobMessages(catalog, openLogs, log, offsets, Map.of()).forEach((index, message, attributes) -> {
+            if (!byOffset.getOrDefault(offsets[index], List.of()).stream().allMatch(job -> job.id.matches(message))) {
+                throw otherMessage(partition, offsets[index], "has another id");
+            }
+        });
     }
 
     private static KeptlogException otherMessage(PartitionSpec partition, long offset, String finding) {

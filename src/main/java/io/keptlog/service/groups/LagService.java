@@ -110,7 +110,11 @@ public final class LagService {
      * @param key null if the message has none, or cannot be read
      * @param id null if the message cannot be read
      */
-    public record Named<T>(int partitionId, T message, byte @Nullable [] key, @Nullable UUID id) {}
+    public record Named<T>(
+            int partitionId,
+            T message,
+            byte @Nullable [] key,
+            @Nullable UUID id) {}
 
     /** In {@code blockingKeys} and {@code limitedKeys}, the keys for which most messages wait come first. */
     public record GroupDetails(
@@ -154,9 +158,10 @@ public final class LagService {
     }
 
     private static <T> Stream<Named<T>> listed(List<Standing> standings, Function<Progress, List<T>> list) {
-        return standings.stream().flatMap(one -> Stream.ofNullable(one.claims())
-                .flatMap(claims -> list.apply(claims).stream())
-                .map(message -> new Named<>(one.partitionId(), message, null, null)));
+        return standings.stream()
+                .flatMap(one -> Stream.ofNullable(one.claims())
+                        .flatMap(claims -> list.apply(claims).stream())
+                        .map(message -> new Named<>(one.partitionId(), message, null, null)));
     }
 
     private <T> List<Named<T>> withKeys(

@@ -53,7 +53,7 @@ final class LostClaims {
         while (!deadline.passed()) {
             Deadline.inMillis(PAUSE_MILLIS).parkUntil(() -> false);
             try {
-                var unused = router.call(partition, groupId, call, deadline);
+                var _ = router.call(partition, groupId, call, deadline);
                 return;
             } catch (RuntimeException e) {
                 LOG.debug("Jobs of a lost reply cannot be taken back yet: {}", partition.ref(), e);

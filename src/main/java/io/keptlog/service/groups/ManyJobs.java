@@ -409,7 +409,7 @@ public final class ManyJobs {
                             return true;
                         }
                         stepBytes = Math.clamp((roomBytes - heapBytes) / questions.atOnce(), 1, Integer.MAX_VALUE);
-                        boolean unused = questions.handleNext();
+                        boolean _ = questions.handleNext();
                     }
                     return false;
                 }

@@ -55,7 +55,7 @@ final class MovingJobs {
         while (next < Math.min(unseen, toOffset) && goesOn(deadline)) {
             Unfinished jobs = lookup.call(log.spec(), group, new ClaimCall.ListUnfinished(next, toOffset));
             // A job whose message is gone never runs, so nothing can overtake it.
-            var unused = new JobMessages(catalog, openLogs, log, jobs.offsets(), jobs.copies())
+            var _ = new JobMessages(catalog, openLogs, log, jobs.offsets(), jobs.copies())
                     .forEach((index, message, attributes) -> note(partitionId, attributes));
             unseen = jobs.unseenOffset();
             next = Math.max(next, Math.min(jobs.endOffset(), unseen));

@@ -53,7 +53,8 @@ public final class NamedJobs {
      *
      * @param task null for the jobs that have none, and so for {@code key}
      */
-    public record Name(@Nullable String task, String text, @Nullable String key) {
+    public record Name(
+            @Nullable String task, String text, @Nullable String key) {
         /** Returns the bytes that choose the name's partition. A key that equals the name counts as none. */
         private byte[] routingKey() {
             return Objects.requireNonNullElse(key, text).getBytes(UTF_8);

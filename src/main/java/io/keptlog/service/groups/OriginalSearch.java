@@ -69,7 +69,10 @@ final class OriginalSearch {
      * @param failures the partitions that could not be read
      * @param timedOutIn a partition that the search had no time to finish; null if there is none, or all ids are found
      */
-    record Result(Map<UUID, Original> found, List<Failure> failures, @Nullable TopicPartition timedOutIn) {
+    record Result(
+            Map<UUID, Original> found,
+            List<Failure> failures,
+            @Nullable TopicPartition timedOutIn) {
         boolean hasFailed(TopicPartition where) {
             return failures.stream()
                     .anyMatch(failure -> failure.where.partition().equals(where.partition()));

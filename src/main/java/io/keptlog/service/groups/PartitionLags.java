@@ -391,7 +391,7 @@ public final class PartitionLags {
             var key = new Log(log.spec().incarnation(), status.epoch());
             Sightings seen = sentMillis <= now.wallMillis()
                     ? sightings.getIfPresent(key)
-                    : sightings.get(key, unused -> new Sightings());
+                    : sightings.get(key, _ -> new Sightings());
             long seenMillis = seen == null ? 0 : seen.seenForMillis(offset, status.visibleEnd(), now.millis());
             long delayMillis = group == null ? 0 : group.options().delayMillis();
             // A date stays wrong when the clock has caught up with it, but a group then counts its delay from it.
@@ -404,7 +404,7 @@ public final class PartitionLags {
             long byDate = now.wallMillis() - Math.max(sentMillis + delayMillis, known.deliverAtMillis);
             var job = new Waiting(new Message(log.spec().incarnation(), status.epoch(), offset), group.id());
             Long since = reported && byDate < 0
-                    ? firstReported.get(job, unused -> now.millis())
+                    ? firstReported.get(job, _ -> now.millis())
                     : firstReported.getIfPresent(job);
             return Math.max(byDate, since == null || !reported ? 0 : now.millis() - since);
         }

@@ -47,7 +47,7 @@ final class PartitionQuestions implements AutoCloseable {
 
         private Semaphore of(PartitionSpec partition) {
             return byIncarnation.computeIfAbsent(
-                    partition.incarnation(), unused -> new Semaphore(OPEN_PER_PARTITION_MAX, true));
+                    partition.incarnation(), _ -> new Semaphore(OPEN_PER_PARTITION_MAX, true));
         }
     }
 

@@ -67,7 +67,11 @@ public final class QueueService {
     }
 
     /** @param leaseMillis up to {@link GroupOptions#QUEUE_LEASE_MAX_MILLIS}; null for the group's lease */
-    public record ReceiveRequest(int userId, int maxMessages, Duration waitFor, @Nullable Long leaseMillis) {}
+    public record ReceiveRequest(
+            int userId,
+            int maxMessages,
+            Duration waitFor,
+            @Nullable Long leaseMillis) {}
 
     /**
      * @param receiveCount includes this receive
@@ -110,7 +114,7 @@ public final class QueueService {
         /** In the order of delivery. Leaves out a message that was deleted from the log since it was received. */
         public <X extends Exception> void forEach(Visitor<X> visitor) throws X {
             for (Part part : parts) {
-                List<Gap> unused = part.messages.forEach(
+                List<Gap> _ = part.messages.forEach(
                         (index, message, attributes) -> visitor.visit(part.deliveries.get(index), message, attributes));
             }
         }
@@ -235,9 +239,7 @@ public final class QueueService {
             if (partition == null) {
                 errors.set(i, refusal(Outcome.GONE, succeeds, prefix));
             } else {
-                byPartition
-                        .computeIfAbsent(partition, unused -> new TreeMap<>())
-                        .put(i, handle);
+                byPartition.computeIfAbsent(partition, _ -> new TreeMap<>()).put(i, handle);
             }
         }
         var receipts = new ArrayList<Receipt>();

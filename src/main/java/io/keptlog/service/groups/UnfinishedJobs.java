@@ -141,7 +141,7 @@ public final class UnfinishedJobs {
             PartitionLog log = openLogs.require(partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
             PartitionLog.LogStatus status = log.status();
             if (status.visibleEnd() < status.endOffset()) {
-                var unused = log.syncTarget().awaitPersisted(status.endOffset(), deadline);
+                var _ = log.syncTarget().awaitPersisted(status.endOffset(), deadline);
             }
         } catch (KeptlogException e) {
             throw KeptlogException.retryable(

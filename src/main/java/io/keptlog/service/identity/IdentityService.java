@@ -80,9 +80,12 @@ public final class IdentityService implements AutoCloseable {
     /** The active users whom the token may act as. */
     public List<Match> usersOf(VerifiedToken token) {
         IdentityIndex index = catalog.state().credentials().identities();
-        return token.users().get(index, () -> matching(index, token).stream()
-                .filter(match -> match.user().active())
-                .toList());
+        return token.users()
+                .get(
+                        index,
+                        () -> matching(index, token).stream()
+                                .filter(match -> match.user().active())
+                                .toList());
     }
 
     /** The lenient rules count only if the exact rule finds nobody, because a token that matches a second user is refused. */

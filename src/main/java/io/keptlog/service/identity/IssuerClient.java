@@ -30,7 +30,8 @@ import tools.jackson.databind.json.JsonMapper;
  * @param url the issuer's own URL
  * @param tls null for the certificates of the Java runtime
  */
-public record IssuerClient(String url, Proxies proxies, @Nullable Supplier<SSLContext> tls) {
+public record IssuerClient(
+        String url, Proxies proxies, @Nullable Supplier<SSLContext> tls) {
     public static final int DOCUMENT_MAX_BYTES = 256 << 10;
 
     private static final Duration TIMEOUT = Duration.ofSeconds(10);

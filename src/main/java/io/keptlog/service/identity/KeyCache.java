@@ -94,7 +94,7 @@ final class KeyCache implements AutoCloseable {
     /** For a token that no known key has signed: briefly waits for a fetch, which such tokens share. */
     KeySet latest() {
         Demand shared = demand();
-        boolean unused = shared.waitUntil.await(shared.fetched);
+        boolean _ = shared.waitUntil.await(shared.fetched);
         return current();
     }
 
@@ -176,6 +176,6 @@ final class KeyCache implements AutoCloseable {
     /** Does not wait for an issuer that hangs. */
     @Override
     public void close() {
-        boolean unused = task.end(Duration.ofMillis(100));
+        boolean _ = task.end(Duration.ofMillis(100));
     }
 }

@@ -215,16 +215,15 @@ public final class EventReadService {
         for (PartitionSpec partition : TopicReader.partitions(topic, named)) {
             PartitionLog log = logs.apply(partition);
             LogStatus status = log.status();
-            long offset =
-                    switch (request.from()) {
-                        case From.First ignored -> status.firstOffset();
-                        case From.Now ignored ->
-                            request.visibility() == Visibility.PERSISTED
-                                    ? Math.min(status.visibleEnd(), status.persistedEnd())
-                                    : status.visibleEnd();
-                        case From.Time at -> log.offsetAt(micros(at.time()), request.visibility());
-                        case From.Ago ago -> log.offsetAt(micros(now.minus(ago.duration())), request.visibility());
-                    };
+            long offset = switch (request.from()) {
+                case From.First ignored -> status.firstOffset();
+                case From.Now ignored ->
+                    request.visibility() == Visibility.PERSISTED
+                            ? Math.min(status.visibleEnd(), status.persistedEnd())
+                            : status.visibleEnd();
+                case From.Time at -> log.offsetAt(micros(at.time()), request.visibility());
+                case From.Ago ago -> log.offsetAt(micros(now.minus(ago.duration())), request.visibility());
+            };
             positions.put(
                     partition.ref().partitionId(), new Position((int) partition.incarnation(), status.epoch(), offset));
         }

@@ -201,15 +201,14 @@ public final class OffsetService {
         TopicEntry topic = CatalogLookup.topic(catalog.state(), place.stream(), place.topic(), missing);
         PartitionSpec partition =
                 CatalogLookup.meant(catalog, CatalogLookup.partition(topic, place.partitionId()), place.context());
-        ConsumerKey consumer =
-                switch (place.kind()) {
-                    case CONSUMER -> ConsumerKey.consumer(place.consumer());
-                    case CONSUMER_GROUP ->
-                        new ConsumerKey(
-                                ConsumerKey.Kind.CONSUMER_GROUP,
-                                CatalogLookup.group(topic, place.consumer(), Missing.SPECIFIC)
-                                        .id());
-                };
+        ConsumerKey consumer = switch (place.kind()) {
+            case CONSUMER -> ConsumerKey.consumer(place.consumer());
+            case CONSUMER_GROUP ->
+                new ConsumerKey(
+                        ConsumerKey.Kind.CONSUMER_GROUP,
+                        CatalogLookup.group(topic, place.consumer(), Missing.SPECIFIC)
+                                .id());
+        };
         return new Resolved(topic, partition, consumer);
     }
 

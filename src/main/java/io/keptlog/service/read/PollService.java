@@ -178,8 +178,12 @@ public final class PollService {
      * @param currentOffset offset of the newest visible message, 0 when there never was one
      * @param gap set when the messages that the reader expected are missing
      */
-    public record Polled(int partitionId, PartitionContext context, Slice slice, long currentOffset, @Nullable Gap gap)
-            implements AutoCloseable {
+    public record Polled(
+            int partitionId,
+            PartitionContext context,
+            Slice slice,
+            long currentOffset,
+            @Nullable Gap gap) implements AutoCloseable {
         /** Another result from the same read. */
         public Polled with(Slice otherSlice, @Nullable Gap otherGap) {
             return new Polled(partitionId, context, otherSlice, currentOffset, otherGap);
@@ -377,7 +381,7 @@ public final class PollService {
     /** Refuses a reader that would store its offset over that of another name, before it has read anything. */
     void requireOwnOffset(PollRequest request, Place place) {
         if (request.autoCommit() && request.consumer().name() != null) {
-            var unused = offsets.get(place.partition(), request.consumer());
+            var _ = offsets.get(place.partition(), request.consumer());
         }
     }
 

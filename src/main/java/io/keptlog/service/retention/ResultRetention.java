@@ -73,7 +73,7 @@ public final class ResultRetention {
             guard.requireRestoreSeen(log.spec());
             guard.requireNoDoubt(log.spec());
             boolean renews = segments.getFirst().ageMicros() > RENEWS_AFTER_MICROS;
-            long unused = logs.delete(results, log, awaited.unneededEnd(results, end, renews));
+            long _ = logs.delete(results, log, awaited.unneededEnd(results, end, renews));
         }
     }
 }

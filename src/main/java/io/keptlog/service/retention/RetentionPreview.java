@@ -149,7 +149,7 @@ public final class RetentionPreview {
                 if (key.kind() == ConsumerKey.Kind.CONSUMER) {
                     readers.putIfAbsent(key, new Unprotected(key, partitions.size(), messages, deletable));
                 }
-                readers.computeIfPresent(key, (unused, reader) -> reader.without(partition));
+                readers.computeIfPresent(key, (_, reader) -> reader.without(partition));
             }
         }
         return readers.values().stream()

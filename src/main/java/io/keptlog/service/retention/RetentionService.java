@@ -175,8 +175,8 @@ public final class RetentionService implements AutoCloseable {
 
     @Override
     public void close() {
-        boolean unused = watch.end(CLOSE_WAIT);
-        unused = rounds.end(CLOSE_WAIT);
+        boolean _ = watch.end(CLOSE_WAIT);
+        var _ = rounds.end(CLOSE_WAIT);
     }
 
     public void round() {
@@ -535,7 +535,7 @@ public final class RetentionService implements AutoCloseable {
                         1);
             }
             Cleared cleared = jobs.carry(log, freeEnd, false);
-            long unused = delete(log, permit, cleared, Gap.Reason.DELETION, "on request");
+            long _ = delete(log, permit, cleared, Gap.Reason.DELETION, "on request");
             more = cleared.moreSoon() && permit.isValid();
         }
     }

@@ -34,7 +34,8 @@ public interface WaitingJobs {
      * @param moreSoon whether another call in a moment will get further
      * @param failure why it has got no further, if something went wrong
      */
-    record Cleared(long endOffset, boolean moreSoon, @Nullable KeptlogException failure) {}
+    record Cleared(
+            long endOffset, boolean moreSoon, @Nullable KeptlogException failure) {}
 
     /**
      * Returns the stored size of what was carried out of the topic. Of a partition with results, it includes only the

@@ -26,7 +26,8 @@ final class CronSteps {
      * @param period the period after which the field begins again
      * @param unit the field's unit in a duration, or null for months, which have no fixed length
      */
-    private record Cycle(int values, String period, @Nullable String unit) {}
+    private record Cycle(
+            int values, String period, @Nullable String unit) {}
 
     private record Step(String item, int length, boolean hasRange, Cycle cycle) {
         String explained() {

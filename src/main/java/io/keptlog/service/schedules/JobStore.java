@@ -97,7 +97,7 @@ public final class JobStore {
                     : log.lastScheduled(id, deadline);
             if (job != null) {
                 if (request.moved) {
-                    var unused = log.syncTarget().awaitPersisted(job.offset() + 1, deadline);
+                    var _ = log.syncTarget().awaitPersisted(job.offset() + 1, deadline);
                 }
                 found.add(job);
             }
@@ -169,9 +169,11 @@ public final class JobStore {
      */
     Map<String, LastJob> lastJobs(TopicEntry topic, Collection<ScheduleEntry> schedules) {
         var idsByPartition = new HashMap<Integer, List<Long>>();
-        schedules.stream().flatMap(schedule -> schedule.places().stream()).forEach(place -> idsByPartition
-                .computeIfAbsent(place.partitionId(), id -> new ArrayList<>())
-                .add(place.id()));
+        schedules.stream()
+                .flatMap(schedule -> schedule.places().stream())
+                .forEach(place -> idsByPartition
+                        .computeIfAbsent(place.partitionId(), id -> new ArrayList<>())
+                        .add(place.id()));
         Deadline deadline = Deadline.in(ANSWER_MAX);
         var byId = new HashMap<Long, LastJob>();
         idsByPartition.forEach((partitionId, ids) -> {

@@ -129,7 +129,7 @@ final class PartitionTimers {
     void awaitPass(Deadline deadline) {
         Thread running = passThread;
         if (running != null) {
-            boolean unused = deadline.join(running);
+            boolean _ = deadline.join(running);
         }
     }
 
@@ -214,7 +214,7 @@ final class PartitionTimers {
         }
         for (int i = 0; i < sent.size(); i++) {
             try {
-                var unused = produce.await(sent.get(i).pending);
+                var _ = produce.await(sent.get(i).pending);
             } catch (KeptlogException e) {
                 // The remaining jobs wait for the same disk, so report them too instead of waiting for each.
                 for (Sent one : sent.subList(i, sent.size())) {
@@ -234,7 +234,7 @@ final class PartitionTimers {
     private @Nullable Pending send(Plan present, ScheduleEntry schedule, Timer timer, long now, Deadline deadline) {
         PartitionLog log = openLogs.require(present.partition, deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
         if (timer.unconfirmed) {
-            var unused = log.syncTarget().awaitPersisted(log.status().endOffset(), deadline);
+            var _ = log.syncTarget().awaitPersisted(log.status().endOffset(), deadline);
             timer.unconfirmed = false;
         }
         ScheduleStamp last = store.lastBeforeAppend(present.topic, schedule, log, deadline);

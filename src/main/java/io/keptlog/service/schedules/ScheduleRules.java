@@ -281,7 +281,7 @@ public final class ScheduleRules {
             requireText(name + ":" + value, "headers");
         });
         // Building the attributes applies the limits that any send has for its key and headers.
-        var unused = JobMessage.attributes("", settings, 0);
+        var _ = JobMessage.attributes("", settings, 0);
     }
 
     private static void requireText(@Nullable String text, String field) {

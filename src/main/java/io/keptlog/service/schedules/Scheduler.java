@@ -68,8 +68,11 @@ public final class Scheduler {
         this.store = store;
         this.clock = clock;
         this.everywhere = brokers.orElse(AllBrokers.ONLY_THIS)
-                .register("schedule-failures", String.class, Failure[].class, nothing -> failuresHere()
-                        .toArray(Failure[]::new));
+                .register(
+                        "schedule-failures",
+                        String.class,
+                        Failure[].class,
+                        nothing -> failuresHere().toArray(Failure[]::new));
     }
 
     /** Why a schedule could not store its job. It travels between brokers as JSON, so the names must not change. */

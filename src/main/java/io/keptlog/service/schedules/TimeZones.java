@@ -53,7 +53,7 @@ final class TimeZones {
     /** Returns whether the Java runtime knows this zone. The schedules that release 0.7.0 stored have only such zones. */
     static boolean isKnownToJava(String name) {
         try {
-            var unused = ZoneId.of(name);
+            var _ = ZoneId.of(name);
             return true;
         } catch (DateTimeException unknown) {
             return false;

@@ -91,7 +91,7 @@ record IdempotentAppend(PartitionLog log, Route route, DurabilityStrategy visibl
     }
 
     private Content compare(MessageBatch batch, Appended stored) {
-        var unused = visible.await(stored.syncTarget(), stored.endOffset(), deadline);
+        var _ = visible.await(stored.syncTarget(), stored.endOffset(), deadline);
         Content content;
         try {
             content = RepeatedMessages.compare(batch, log, stored.baseOffset(), stored.endOffset(), deadline);

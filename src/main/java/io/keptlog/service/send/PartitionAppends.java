@@ -182,7 +182,8 @@ public final class PartitionAppends {
     }
 
     /** @param retraced see {@link #appendOnce} */
-    record Share(int partition, MessageBatch batch, @Nullable RetracedEvents retraced) {}
+    record Share(
+            int partition, MessageBatch batch, @Nullable RetracedEvents retraced) {}
 
     /** Appends to different partitions, in parallel if that is faster. */
     void appendEach(TopicEntry entry, List<Share> shares) {
@@ -218,7 +219,10 @@ public final class PartitionAppends {
         }
     }
 
-    private record Outcome(Share share, @Nullable Pending pending, @Nullable RuntimeException failure) {}
+    private record Outcome(
+            Share share,
+            @Nullable Pending pending,
+            @Nullable RuntimeException failure) {}
 
     /** Appends to different partitions in parallel. If some fail, the others still count, and a batch that may be stored decides the error. */
     void appendAll(List<Share> shares) {

@@ -363,7 +363,7 @@ public final class ProduceService {
         try {
             Pending first = append(route, batch.at(MessageBatch.FIND_ANY_BODY), deadline);
             Appended stored = first.appended();
-            var unused = strategies.of(route.policy()).await(stored.syncTarget(), stored.endOffset(), deadline);
+            var _ = strategies.of(route.policy()).await(stored.syncTarget(), stored.endOffset(), deadline);
             PartitionLog log = openLogs.require(route.partition(), deadline, ErrorCode.TRANSIENT_NOT_ACCEPTED);
             boolean isRepeat = events.repeat(
                     batch, log, () -> openLogs.carryLog(catalog, log.spec()), stored.baseOffset(), stored.endOffset());

@@ -38,7 +38,7 @@ final class RepeatedMessages {
      */
     static Content compare(MessageBatch batch, PartitionLog log, long baseOffset, long endOffset, Deadline deadline) {
         RecordReader sent = reader(batch);
-        var unused = sent.next();
+        var _ = sent.next();
         boolean exact = endOffset - baseOffset == batch.count();
         boolean deleted = false;
         long passedBytes = 0;
@@ -51,7 +51,7 @@ final class RepeatedMessages {
                 }
                 deleted |= slice.startOffset() > next;
                 for (long skipped = next; exact && skipped < slice.startOffset(); skipped++) {
-                    unused = sent.next();
+                    var _ = sent.next();
                 }
                 for (RecordRun run : slice.runs()) {
                     var stored = new RecordReader(run);

@@ -58,14 +58,16 @@ final class Envelope {
             // SDK for .NET refuses a URL that is neither empty nor of AWS.
             json.put("SignatureVersion", "1").put("Signature", "").put("SigningCertURL", "");
         }
-        message.metadata().attributes().forEach((name, attribute) -> json.withObjectProperty("MessageAttributes")
-                .putObject(name)
-                .put("Type", attribute.type())
-                .put(
-                        "Value",
-                        attribute.isBinary()
-                                ? Base64.getEncoder().encodeToString(attribute.value())
-                                : new String(attribute.value(), UTF_8)));
+        message.metadata()
+                .attributes()
+                .forEach((name, attribute) -> json.withObjectProperty("MessageAttributes")
+                        .putObject(name)
+                        .put("Type", attribute.type())
+                        .put(
+                                "Value",
+                                attribute.isBinary()
+                                        ? Base64.getEncoder().encodeToString(attribute.value())
+                                        : new String(attribute.value(), UTF_8)));
         json.put(
                 "UnsubscribeURL",
                 publication.serverUrl() + "/?Action=Unsubscribe&SubscriptionArn=" + publication.topicArn() + ":");

@@ -21,7 +21,10 @@ public record Publication(int streamId, String topic, String topicArn, String se
      * @param duplicate true if the call has stored nothing, because an earlier one had published the message. It is null if
      *     a broker of an earlier release has answered
      */
-    public record Published(UUID id, @Nullable String sequenceNumber, @Nullable Boolean duplicate) {
+    public record Published(
+            UUID id,
+            @Nullable String sequenceNumber,
+            @Nullable Boolean duplicate) {
         /**
          * Derives the message id from the key, so that two attempts with the same key get the same id without any
          * lookup.

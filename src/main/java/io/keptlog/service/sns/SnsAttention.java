@@ -36,9 +36,11 @@ public final class SnsAttention {
         this.catalog = catalog;
         this.failing = failing;
         everywhere = brokers.orElse(AllBrokers.ONLY_THIS)
-                .register("sns-refusals", String.class, Refusal[].class, nothing -> failing.recent().stream()
-                        .limit(LISTED_MAX)
-                        .toArray(Refusal[]::new));
+                .register(
+                        "sns-refusals",
+                        String.class,
+                        Refusal[].class,
+                        nothing -> failing.recent().stream().limit(LISTED_MAX).toArray(Refusal[]::new));
     }
 
     /** Returns the findings for all streams from what this server knows, without asking other brokers. */

@@ -193,7 +193,7 @@ public final class MessageMover {
             PartitionLog first = openLogs.require(
                     CatalogLookup.partition(queue.topic(), 0), Deadline.in(timeout), ErrorCode.TRANSIENT_NOT_ACCEPTED);
             // Asking gives the partition an owner if it has none.
-            var unused = first.status();
+            var _ = first.status();
             return first.isOwnedHere();
         }
 

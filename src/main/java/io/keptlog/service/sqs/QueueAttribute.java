@@ -105,7 +105,7 @@ public enum QueueAttribute {
             case MAXIMUM_MESSAGE_SIZE -> number(text, MESSAGE_SIZE_MIN_BYTES, MESSAGE_MAX_BYTES);
             case RECEIVE_MESSAGE_WAIT_TIME_SECONDS -> number(text, 0, WAIT_MAX_SECONDS);
             case REDRIVE_POLICY -> {
-                var unused = text.isEmpty() ? null : RedrivePolicy.parse(requireShort(text));
+                var _ = text.isEmpty() ? null : RedrivePolicy.parse(requireShort(text));
                 yield text;
             }
             case REDRIVE_ALLOW_POLICY, KMS_MASTER_KEY_ID -> requireShort(text);
@@ -163,13 +163,12 @@ public enum QueueAttribute {
 
     /** Refuses a checked value that promises a protection which the server does not give. */
     void requireEnforced(String value, Account account) {
-        boolean promises =
-                switch (this) {
-                    case POLICY -> !value.isEmpty() && !QueuePolicy.onlyLetsTopicsSend(value, account);
-                    case KMS_MASTER_KEY_ID, KMS_DATA_KEY_REUSE_PERIOD_SECONDS -> !value.isEmpty();
-                    case SQS_MANAGED_SSE_ENABLED -> Boolean.parseBoolean(value);
-                    default -> false;
-                };
+        boolean promises = switch (this) {
+            case POLICY -> !value.isEmpty() && !QueuePolicy.onlyLetsTopicsSend(value, account);
+            case KMS_MASTER_KEY_ID, KMS_DATA_KEY_REUSE_PERIOD_SECONDS -> !value.isEmpty();
+            case SQS_MANAGED_SSE_ENABLED -> Boolean.parseBoolean(value);
+            default -> false;
+        };
         if (promises) {
             String advice = this == POLICY
                     ? "An access key has the permissions of its user, and a policy may only let this account's SNS topics send."

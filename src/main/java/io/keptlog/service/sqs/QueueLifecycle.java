@@ -99,8 +99,13 @@ public final class QueueLifecycle {
             int userId,
             long retentionSeconds,
             UnaryOperator<QueueEntry> details) {
-        return createWithTopic(streamId, name, options, userId, retentionSeconds, entry -> details.apply(entry)
-                .markedAsFromSqs());
+        return createWithTopic(
+                streamId,
+                name,
+                options,
+                userId,
+                retentionSeconds,
+                entry -> details.apply(entry).markedAsFromSqs());
     }
 
     private Queue createWithTopic(

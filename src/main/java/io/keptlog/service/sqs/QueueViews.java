@@ -68,7 +68,8 @@ public final class QueueViews {
     }
 
     /** A queue's settings come from the catalog alone, so they include no counts of its jobs. */
-    public record QueueSettings(Queue queue, String accountId, @Nullable Queue deadLetterQueue, GroupView group) {}
+    public record QueueSettings(
+            Queue queue, String accountId, @Nullable Queue deadLetterQueue, GroupView group) {}
 
     /** Asks no partition, so it also answers while one is unavailable. */
     public QueueSettings settings(Queue queue) {

@@ -248,6 +248,6 @@ final class Redelivery {
 
     /** A message that is missing stays in its queue, whose next receive counts it as lost. */
     private void read(PartitionLog log, long[] offsets, JobMessages.Visitor<RuntimeException> visitor) {
-        var unused = new JobMessages(catalog, openLogs, log, offsets, Map.of()).forEach(visitor);
+        var _ = new JobMessages(catalog, openLogs, log, offsets, Map.of()).forEach(visitor);
     }
 }

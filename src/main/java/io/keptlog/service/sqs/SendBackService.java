@@ -44,7 +44,7 @@ public final class SendBackService {
 
     /** The task ends after the batch that is under way. */
     public void cancel(Queue queue, String id, int userId) {
-        var unusedCount = tasks.cancel(account(views.of(queue), userId), queue, id);
+        var _ = tasks.cancel(account(views.of(queue), userId), queue, id);
     }
 
     private static Account account(QueueView view, int userId) {

@@ -20,7 +20,11 @@ import org.jspecify.annotations.Nullable;
  * @param delaySeconds the message's own; null if it has none
  * @param event the stored form of the metadata
  */
-public record SqsMessage(byte[] body, MessageMetadata metadata, EventAttributes event, @Nullable Integer delaySeconds) {
+public record SqsMessage(
+        byte[] body,
+        MessageMetadata metadata,
+        EventAttributes event,
+        @Nullable Integer delaySeconds) {
     private static final int ATTRIBUTES_MAX = 10;
     private static final Pattern ID = Pattern.compile("\\p{Graph}{1,128}");
 

@@ -53,9 +53,8 @@ public final class Certificates {
     /** @param subject names this node or broker */
     public void joinCluster(String subject, AllBrokers brokers) {
         prefix = subject + ": ";
-        AllBrokers.Query<String, Finding[]> query =
-                brokers.register("certificates", String.class, Finding[].class, unused -> findings()
-                        .toArray(Finding[]::new));
+        AllBrokers.Query<String, Finding[]> query = brokers.register(
+                "certificates", String.class, Finding[].class, _ -> findings().toArray(Finding[]::new));
         ofAllBrokers = () -> query.ask("", Deadline.in(ANSWER)).replies().stream()
                 .flatMap(Stream::of)
                 .toList();

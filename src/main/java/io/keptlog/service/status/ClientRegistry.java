@@ -40,7 +40,7 @@ public final class ClientRegistry {
 
     /** Records that an authenticated user made a request from this address. */
     public void seen(int userId, String address) {
-        var unused = clients.get(
+        var _ = clients.get(
                 new Origin(userId, address),
                 o -> new Client(nextId.getAndIncrement() & 0xFFFF_FFFFL, o.userId(), o.address()));
     }

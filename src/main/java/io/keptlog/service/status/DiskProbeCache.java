@@ -42,7 +42,7 @@ public final class DiskProbeCache {
         if (probe.isEmpty()) {
             first.countDown();
         } else {
-            var unused = Thread.ofPlatform().daemon().name("disk-watch").start(() -> probeFirst(probe.get()));
+            var _ = Thread.ofPlatform().daemon().name("disk-watch").start(() -> probeFirst(probe.get()));
         }
     }
 

@@ -243,9 +243,7 @@ public final class ExplainService {
         for (PartitionSpec partition : topic.storedSpecs()) {
             PartitionReplication found = replication.of(partition.ref(), 0, 0);
             copies.add(found, alive);
-            ofPartitions
-                    .computeIfAbsent(partition, unused -> new FewestCopies())
-                    .add(found, alive);
+            ofPartitions.computeIfAbsent(partition, _ -> new FewestCopies()).add(found, alive);
         }
         copies.away.forEach(bookie -> problem.accept("Bookie " + bookie + " is away, and holds copies of this topic."));
         boolean synced =

@@ -226,12 +226,11 @@ public final class GroupAttention {
     }
 
     private static Finding ofResults(ResultLoss loss) {
-        String cause =
-                switch (loss.cause()) {
-                    case DISK_SPACE -> "the disk was short";
-                    case PARTITION_LIMIT -> "the limit of partitions left no room for their log";
-                    case DAMAGE -> "their log was damaged or could not be written";
-                };
+        String cause = switch (loss.cause()) {
+            case DISK_SPACE -> "the disk was short";
+            case PARTITION_LIMIT -> "the limit of partitions left no room for their log";
+            case DAMAGE -> "their log was damaged or could not be written";
+        };
         return warning(
                 Reason.RESULTS_LOST,
                 "lost results before their expiry, most recently at "

@@ -52,7 +52,7 @@ public final class RecoveryService {
         String file = resolved.report().quarantineFile();
         if (deleteQuarantined && file != null && quarantine.isPresent()) {
             try {
-                boolean unused = quarantine.get().delete(file);
+                boolean _ = quarantine.get().delete(file);
             } catch (IOException e) {
                 throw new UncheckedIOException("Could not delete the quarantined file " + file, e);
             }

@@ -63,8 +63,7 @@ public final class RedundancyService {
         this.catalog = catalog;
         this.cluster = cluster;
         this.layout = layout;
-        this.copies =
-                brokers.register("second-copies", String.class, BrokerCopies.class, unused -> cluster.secondCopies());
+        this.copies = brokers.register("second-copies", String.class, BrokerCopies.class, _ -> cluster.secondCopies());
     }
 
     boolean hasNodes() {

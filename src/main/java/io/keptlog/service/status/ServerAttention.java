@@ -79,16 +79,18 @@ public final class ServerAttention {
                 found.addAll(ofMetadata(cluster.zooKeeperServers(), HeapBudget.znodesOfNode()));
             }
             found.addAll(ofSpareBookies());
-            found.addAll(checked("The bookies", () -> cluster.bookies().stream()
-                    .flatMap(one -> ofBookie(one).stream())
-                    .toList()));
+            found.addAll(checked(
+                    "The bookies",
+                    () -> cluster.bookies().stream()
+                            .flatMap(one -> ofBookie(one).stream())
+                            .toList()));
         }
         return found;
     }
 
     /** Also renews an old probe of the disk, and looks up the owners of all partitions. */
     public List<Finding> all() {
-        var unused = disk.fresh();
+        var _ = disk.fresh();
         var found = new ArrayList<>(known());
         if (cluster.isCluster()) {
             found.addAll(checked("The owners of partitions", this::ofOwners));

@@ -103,8 +103,9 @@ public final class AccessKeyService {
         Collection<StreamEntry> streams = catalog.state().streams().values();
         return Stream.concat(
                         streams.stream().filter(one -> one.accountId().equals(accountId)),
-                        streams.stream().filter(one -> StreamEntry.defaultAccountId(one.id())
-                                .equals(accountId)))
+                        streams.stream()
+                                .filter(one ->
+                                        StreamEntry.defaultAccountId(one.id()).equals(accountId)))
                 .findFirst()
                 .orElse(null);
     }

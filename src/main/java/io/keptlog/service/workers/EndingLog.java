@@ -85,7 +85,12 @@ public final class EndingLog implements Ending.Listener {
 
     /** The details of one job's end. */
     public record Detail(
-            long incarnation, long offset, long timeMillis, JobEnd end, int deliveries, @Nullable Worker worker) {}
+            long incarnation,
+            long offset,
+            long timeMillis,
+            JobEnd end,
+            int deliveries,
+            @Nullable Worker worker) {}
 
     public EndingLog(Catalog catalog, DetailFiles files, InstantSource clock) {
         this.catalog = catalog;

@@ -39,7 +39,10 @@ public final class FailureService {
     private final AllBrokers.Query<Jobs, OfJobs> queryForMany;
 
     /** @param maxChars null for {@link #REPLY_MAX_CHARS}. A broker of 0.9.0 neither sends nor reads it */
-    record Jobs(String group, List<FailureCodec.Job> jobs, @Nullable Integer maxChars) {}
+    record Jobs(
+            String group,
+            List<FailureCodec.Job> jobs,
+            @Nullable Integer maxChars) {}
 
     /**
      * @param failures those of each of the first jobs

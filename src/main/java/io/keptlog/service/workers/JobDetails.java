@@ -43,7 +43,10 @@ public final class JobDetails {
     private final AllBrokers.Query<Request, Reply> query;
 
     /** @param endedMillis the Unix time at which the only job has ended, if its result tells; otherwise null */
-    record Request(String group, List<EndingLog.Job> jobs, @Nullable Long endedMillis) {}
+    record Request(
+            String group,
+            List<EndingLog.Job> jobs,
+            @Nullable Long endedMillis) {}
 
     record Reply(List<EndingLog.Detail> details) {}
 
@@ -53,7 +56,10 @@ public final class JobDetails {
      * @param failures the newest first; null if they were not asked for
      */
     public record Report(
-            FoundJob job, EndingLog.@Nullable Detail ending, @Nullable String user, @Nullable List<Failure> failures) {
+            FoundJob job,
+            EndingLog.@Nullable Detail ending,
+            @Nullable String user,
+            @Nullable List<Failure> failures) {
         /** Returns about how much heap the details take beside the job. */
         public long detailBytes() {
             long ofFailures = failures == null

@@ -99,9 +99,9 @@ public final class LiveDeclarations {
         var notice = new Notice(new NamedGroup(topic, group).id(), ofWorker(worker), names);
         if (gate.isOpen(Format.BEGUN_JOBS)) {
             // A broker that misses the notice asks the others before it drops anything.
-            var unused = tell.ask(notice, Deadline.in(ASKING_MAX));
+            var _ = tell.ask(notice, Deadline.in(ASKING_MAX));
         } else {
-            var unused = remember(notice);
+            var _ = remember(notice);
         }
     }
 

@@ -54,7 +54,7 @@ public final class WorkerService {
         this.jobs = jobs;
         this.registry = registry;
         query = brokers.register("workers", ClaimId.Group.class, Snapshot.class, registry::snapshot);
-        census = brokers.register("census", Boolean.class, Census.class, unused -> registry.census());
+        census = brokers.register("census", Boolean.class, Census.class, _ -> registry.census());
     }
 
     /** Asks no group, so a worker whose acknowledgement went to another broker counts until its lease would have ended. */

@@ -105,7 +105,7 @@ public final class PortableFiles extends SystemFiles {
 
     /** On macOS this is F_FULLFSYNC, which empties the drive's cache. FileDescriptor.sync is a plain fsync there, which does not. */
     private static void force(FileChannel channel) throws IOException {
-        FileChannel unused = undisturbed(() -> {
+        FileChannel _ = undisturbed(() -> {
             channel.force(true);
             return channel;
         });

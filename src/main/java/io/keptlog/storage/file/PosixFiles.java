@@ -109,7 +109,7 @@ public final class PosixFiles extends SystemFiles {
     public void load(MemorySegment mapped) {
         long lead = mapped.address() % PAGE_BYTES;
         try (Scratch scratch = Scratch.take()) {
-            int unused = Libc.madvise(
+            int _ = Libc.madvise(
                     scratch.capture(), mapped.address() - lead, lead + mapped.byteSize(), Libc.MADV_POPULATE_READ);
         }
     }
@@ -275,7 +275,7 @@ public final class PosixFiles extends SystemFiles {
         public void readNothingAhead() throws IOException {
             try (Scratch scratch = use()) {
                 // Only a hint, so its error number does not matter.
-                int unused = Libc.posixFadvise(scratch.capture(), fd, Libc.POSIX_FADV_RANDOM);
+                int _ = Libc.posixFadvise(scratch.capture(), fd, Libc.POSIX_FADV_RANDOM);
             }
         }
 

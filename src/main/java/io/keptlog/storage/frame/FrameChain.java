@@ -39,7 +39,7 @@ public record FrameChain(long endOffset, int lastHeaderCrc, long epoch, long las
     public static FrameChain read(ByteBuffer in) {
         long endOffset = in.getLong();
         int lastHeaderCrc = in.getInt();
-        int unused = in.getInt();
+        int _ = in.getInt();
         return new FrameChain(endOffset, lastHeaderCrc, in.getLong(), in.getLong());
     }
 }

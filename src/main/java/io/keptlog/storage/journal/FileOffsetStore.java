@@ -98,7 +98,7 @@ public final class FileOffsetStore implements OffsetStore {
                     || !understood
                     || (loaded.condition() == Condition.EMPTY && data.made(PART));
             if (damaged) {
-                boolean unused = store.replay(loaded.beyond());
+                boolean _ = store.replay(loaded.beyond());
             }
             store.report(loaded, damaged);
             store.journal.start(loaded);

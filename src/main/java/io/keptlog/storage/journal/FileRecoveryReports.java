@@ -149,7 +149,7 @@ public final class FileRecoveryReports implements RecoveryReports, AutoCloseable
 
     private void put(KeptReport report) {
         long end = journal.appendWithReserve(List.of(ReportRecord.write(report)), () -> remember(report));
-        Evidence unused = journal.awaitPersisted(end, Deadline.inMillis(Journal.JOURNAL_SYNC_MAX_MILLIS));
+        Evidence _ = journal.awaitPersisted(end, Deadline.inMillis(Journal.JOURNAL_SYNC_MAX_MILLIS));
     }
 
     private synchronized void remember(KeptReport report) {

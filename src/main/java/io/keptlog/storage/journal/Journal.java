@@ -368,7 +368,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
 
     private void restoreReserve() {
         try {
-            boolean unused = settings.data.reserve().restore();
+            boolean _ = settings.data.reserve().restore();
         } catch (IOException | RuntimeException e) {
             LOG.warn("The disk space reserved for a full disk could not be restored: {}", e.getMessage());
         }
@@ -398,7 +398,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
     /** Call with the lock held. Uses only {@code schedule}, because the simulation of time knows no periodic tasks. */
     private void runLater(Runnable task, long delayMillis) {
         if (!closed) {
-            var unused = background.schedule(task, delayMillis, TimeUnit.MILLISECONDS);
+            var _ = background.schedule(task, delayMillis, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -437,7 +437,7 @@ public final class Journal implements SyncTarget, AutoCloseable {
         } finally {
             lock.unlock();
         }
-        Evidence unused = awaitPersisted(end, deadline);
+        Evidence _ = awaitPersisted(end, deadline);
     }
 
     @Override

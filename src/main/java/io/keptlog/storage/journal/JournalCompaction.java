@@ -159,7 +159,7 @@ final class JournalCompaction implements Runnable {
     JournalFile complete() {
         try {
             if (!failed && next != null) {
-                long unused = copyBacklog(next);
+                long _ = copyBacklog(next);
             }
         } catch (IOException e) {
             fail(e);

@@ -39,9 +39,11 @@ public final class JournalImages {
     public static JournalChanges readOffsets(FileLayer files, Path dataDir) throws IOException {
         var table = new OffsetTable(Long.MAX_VALUE, ConsumerLimit.DEFAULT);
         try {
-            read(files, List.of(dataDir.resolve(OFFSETS)), "journal of consumer offsets", frame -> OffsetRecord.decode(
-                            frame.payload())
-                    .forEach(table::apply));
+            read(
+                    files,
+                    List.of(dataDir.resolve(OFFSETS)),
+                    "journal of consumer offsets",
+                    frame -> OffsetRecord.decode(frame.payload()).forEach(table::apply));
         } catch (IllegalArgumentException e) {
             throw new IOException("A record of consumer offsets cannot be read. Run 'keptlog verify'.", e);
         }

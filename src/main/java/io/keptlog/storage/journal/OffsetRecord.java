@@ -28,7 +28,11 @@ import org.jspecify.annotations.Nullable;
  * @param claims only for that type
  */
 public record OffsetRecord(
-        Type type, Incarnation incarnation, ConsumerKey consumer, long offset, @Nullable ClaimRecord claims) {
+        Type type,
+        Incarnation incarnation,
+        ConsumerKey consumer,
+        long offset,
+        @Nullable ClaimRecord claims) {
     public static final int BYTES = 34;
     private static final ConsumerKey NOBODY = new ConsumerKey(ConsumerKey.Kind.CONSUMER, 0);
 
@@ -98,14 +102,13 @@ public record OffsetRecord(
     }
 
     private void put(ByteBuffer bytes, Type as, long last) {
-        byte code =
-                switch (as) {
-                    case STORE -> 1;
-                    case DELETE -> 2;
-                    case FORGET -> 3;
-                    case TAKEN_BACK -> 4;
-                    case CLAIMS -> 5;
-                };
+        byte code = switch (as) {
+            case STORE -> 1;
+            case DELETE -> 2;
+            case FORGET -> 3;
+            case TAKEN_BACK -> 4;
+            case CLAIMS -> 5;
+        };
         PartitionRef ref = incarnation.ref;
         bytes.put(code).putInt(ref.streamId()).putInt(ref.topicId()).putInt(ref.partitionId());
         bytes.putLong(incarnation.number);
@@ -124,15 +127,14 @@ public record OffsetRecord(
             if (b.remaining() < BYTES) {
                 throw new IllegalArgumentException(bytes.length + " bytes are not a multiple of " + BYTES);
             }
-            Type type =
-                    switch (b.get()) {
-                        case 1 -> Type.STORE;
-                        case 2 -> Type.DELETE;
-                        case 3 -> Type.FORGET;
-                        case 4 -> Type.TAKEN_BACK;
-                        case 5 -> Type.CLAIMS;
-                        default -> throw new IllegalArgumentException("unknown type of offset record");
-                    };
+            Type type = switch (b.get()) {
+                case 1 -> Type.STORE;
+                case 2 -> Type.DELETE;
+                case 3 -> Type.FORGET;
+                case 4 -> Type.TAKEN_BACK;
+                case 5 -> Type.CLAIMS;
+                default -> throw new IllegalArgumentException("unknown type of offset record");
+            };
             var incarnation = new Incarnation(new PartitionRef(b.getInt(), b.getInt(), b.getInt()), b.getLong());
             ConsumerKey.Kind kind = b.get() == 0 ? ConsumerKey.Kind.CONSUMER : ConsumerKey.Kind.CONSUMER_GROUP;
             int id = b.getInt();

@@ -44,7 +44,7 @@ final class BackgroundTasks implements AutoCloseable {
         };
         unfinished.incrementAndGet();
         try {
-            var unused = executor.schedule(logged, delayNanos, TimeUnit.NANOSECONDS);
+            var _ = executor.schedule(logged, delayNanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException e) {
             LOG.debug("Skipped a background task because the store is closed", e);
         }

@@ -80,7 +80,7 @@ final class ColdReads implements AutoCloseable {
             throw busy();
         }
         try {
-            var unused = Deadline.inMillis(waitMillis).get(loading);
+            var _ = Deadline.inMillis(waitMillis).get(loading);
         } catch (TimeoutException e) {
             throw busy();
         } catch (ExecutionException e) {

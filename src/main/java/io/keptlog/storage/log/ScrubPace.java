@@ -26,7 +26,7 @@ final class ScrubPace implements AutoCloseable {
 
     /** Returns after this time, or when the scrubber is closed. */
     void rest(long nanos) {
-        boolean unused = Deadline.inNanos(nanos).await(closed);
+        boolean _ = Deadline.inNanos(nanos).await(closed);
     }
 
     private void spend(long bytes) {

@@ -210,7 +210,8 @@ final class SegmentPreallocator {
     }
 
     /** What appenders wait for, and what is there already. */
-    private record Demand(long activeEnd, long nextEnd, @Nullable PreparedSegment next, boolean installing) {}
+    private record Demand(
+            long activeEnd, long nextEnd, @Nullable PreparedSegment next, boolean installing) {}
 
     private Demand demand() {
         lock.lock();

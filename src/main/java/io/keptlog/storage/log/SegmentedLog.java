@@ -337,16 +337,14 @@ final class SegmentedLog implements PartitionLog {
     Optional<Fault> fault() {
         Condition now = state.condition();
         DamagedException found = readDamage;
-        String problem =
-                switch (now.state()) {
-                    case OPEN ->
-                        found == null
-                                ? null
-                                : Offsets.text(found.fromOffset(), found.toOffset()) + " cannot be read: "
-                                        + found.getMessage();
-                    case FENCED, DAMAGED, READ_ONLY -> now.reason();
-                    case CLOSED -> null;
-                };
+        String problem = switch (now.state()) {
+            case OPEN ->
+                found == null
+                        ? null
+                        : Offsets.text(found.fromOffset(), found.toOffset()) + " cannot be read: " + found.getMessage();
+            case FENCED, DAMAGED, READ_ONLY -> now.reason();
+            case CLOSED -> null;
+        };
         return Optional.ofNullable(problem).map(reason -> new Fault("partition " + state.ref(), reason, false));
     }
 

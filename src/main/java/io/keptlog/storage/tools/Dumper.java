@@ -345,7 +345,7 @@ public final class Dumper {
     private MemorySegment start() throws IOException {
         MemorySegment bytes = ChecksummedFile.allocate(2 * CHECKPOINT_SLOT_BYTES);
         try (StoreFile in = files.open(file, FileLayer.Mode.READ)) {
-            int unused = in.read(bytes, 0);
+            int _ = in.read(bytes, 0);
         }
         return bytes;
     }

@@ -161,7 +161,7 @@ public final class Repairer {
             boolean ofThisLife = spec.ref().equals(kept.report().partition())
                     && kept.report().incarnation() == spec.incarnation();
             if (ofThisLife && kept.isOpen() && kept.report().needsRepair()) {
-                var unused = reports.resolve(kept.id(), clock.instant());
+                var _ = reports.resolve(kept.id(), clock.instant());
             }
         }
     }

@@ -160,7 +160,7 @@ public final class Verifier {
             loaded.earlier().plus(loaded.frames()).plus(loaded.beyond()).read(frame -> {
                 try {
                     if (frame.kind() != Frame.Kind.SNAPSHOT_END) {
-                        Object unused = decoder.apply(frame.payload());
+                        Object _ = decoder.apply(frame.payload());
                     }
                 } catch (RuntimeException e) {
                     damage(

@@ -41,7 +41,7 @@ public final class KeptlogIndexFiles {
     private static void syncHeader(FileInfo file) throws IOException {
         file.flushHeader();
         // Every write ends with a sync, and the library offers no other.
-        long unused = file.write(new ByteBuffer[] {ByteBuffer.allocate(0)}, 0);
+        long _ = file.write(new ByteBuffer[] {ByteBuffer.allocate(0)}, 0);
     }
 
     /**
@@ -63,7 +63,7 @@ public final class KeptlogIndexFiles {
                 Files.write(path, new byte[0]);
                 var file = new FileInfo(path.toFile(), masterKey, headerVersion);
                 try {
-                    boolean unused = file.setFenced();
+                    boolean _ = file.setFenced();
                     syncHeader(file);
                 } finally {
                     file.close(false);

@@ -26,8 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Starts the command once, with a file that was written for a cluster, and reads what it prints and logs. */
 @Tag("long")
 class DevProductionFileTest {
-    private static final String FILE =
-            """
+    private static final String FILE = """
             streams:
               shop:
                 account_id: '123456789012'

@@ -65,8 +65,9 @@ class NameLookupsTest {
             return List.of(ADDRESS);
         });
         assertThatThrownBy(() -> appearing.addressesOf("new.test", later()))
-                .isInstanceOfSatisfying(IOException.class, e -> assertThat(NoReply.describe("it", e, ""))
-                        .endsWith("unknown host."));
+                .isInstanceOfSatisfying(
+                        IOException.class,
+                        e -> assertThat(NoReply.describe("it", e, "")).endsWith("unknown host."));
         assertThat(appearing.addressesOf("new.test", later())).containsExactly(ADDRESS);
     }
 

@@ -99,12 +99,12 @@ class TransportTest {
                 ? serverTls.getServerSocketFactory().createServerSocket(0, 0, here)
                 : new ServerSocket(0, 0, here);
         opened.add(listener);
-        var unused = threads.submit(() -> {
+        var _ = threads.submit(() -> {
             while (!listener.isClosed()) {
                 Socket socket = listener.accept();
                 opened.add(socket);
                 accepted.incrementAndGet();
-                var unusedToo = threads.submit(() -> {
+                var _ = threads.submit(() -> {
                     try (socket) {
                         script.play(socket);
                     } finally {
@@ -479,7 +479,7 @@ class TransportTest {
             }
             try (var onward = new Socket(InetAddress.getLoopbackAddress(), target)) {
                 write(socket, "HTTP/1.0 200 Connection established\r\n\r\n");
-                var unused = threads.submit(() -> onward.getInputStream().transferTo(socket.getOutputStream()));
+                var _ = threads.submit(() -> onward.getInputStream().transferTo(socket.getOutputStream()));
                 socket.getInputStream().transferTo(onward.getOutputStream());
             }
         });

@@ -152,8 +152,9 @@ class TaskCodecTest {
     void aPayloadThatIsNoObjectDiffersFromOneThatDoesNotFit() {
         for (String payload : List.of("", "null", "[]", "{\"order\":", "{\"order\":\"x\"", "{} x", "text")) {
             assertThatThrownBy(() -> surplus(Refund.class, payload, null))
-                    .isInstanceOfSatisfying(UnfitJobException.class, e -> assertThat(e.isObject())
-                            .isFalse());
+                    .isInstanceOfSatisfying(
+                            UnfitJobException.class,
+                            e -> assertThat(e.isObject()).isFalse());
         }
         assertThatThrownBy(() -> surplus(Refund.class, " {\"order\":\"x\"}", null))
                 .isInstanceOfSatisfying(

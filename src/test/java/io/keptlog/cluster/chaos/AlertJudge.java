@@ -66,8 +66,10 @@ final class AlertJudge {
     /** Call it while the fault is in place. */
     void requireAlert(Enum<?> fault) {
         for (Alert alert : expected(fault)) {
-            require(alert.name() + " during " + fault, Duration.ZERO, firing -> firing.getOrDefault(alert.name(), "")
-                    .contains(alert.advice()));
+            require(
+                    alert.name() + " during " + fault,
+                    Duration.ZERO,
+                    firing -> firing.getOrDefault(alert.name(), "").contains(alert.advice()));
         }
     }
 

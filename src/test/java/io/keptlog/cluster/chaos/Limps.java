@@ -129,8 +129,11 @@ final class Limps {
     /** @param inbound whether the others cannot call it; otherwise it cannot call them */
     Limp oneWayCut(String name, boolean inbound) {
         cluster.network().closePorts(name, inbound, Nodes.PORT);
-        return new Limp(List.of(nodes.entry(name)), true, CUT_UNSEEN, () -> cluster.network()
-                .openPorts(name));
+        return new Limp(
+                List.of(nodes.entry(name)),
+                true,
+                CUT_UNSEEN,
+                () -> cluster.network().openPorts(name));
     }
 
     /** While the node is down, so that no cache hides it. It needs messages, which an emptied node may still lack. */

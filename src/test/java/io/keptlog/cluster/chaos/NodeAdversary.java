@@ -111,8 +111,10 @@ final class NodeAdversary {
 
     /** Returns how often each fault has happened, when the time is up and all copies are back. */
     Map<String, Integer> run() {
-        Await.until("something to lose", Nodes.PATIENCE, () -> IntStream.range(0, ChaosPlan.SLOTS)
-                .allMatch(slot -> known.end(slot) > 0));
+        Await.until(
+                "something to lose",
+                Nodes.PATIENCE,
+                () -> IntStream.range(0, ChaosPlan.SLOTS).allMatch(slot -> known.end(slot) > 0));
         alerts.requireSilence();
         for (Part part : nodes.parts()) {
             part.freeze();
@@ -125,8 +127,12 @@ final class NodeAdversary {
         shuffledStalls()
                 .forEach(kind ->
                         faults.put(kind.name(), () -> afterPause(() -> stall(kind, stalls.beyondTheWatchdog()))));
-        FaultOrder.run(plan, random, faults, this::disturbBriefly, () -> known.violations()
-                .isEmpty());
+        FaultOrder.run(
+                plan,
+                random,
+                faults,
+                this::disturbBriefly,
+                () -> known.violations().isEmpty());
         disturb(Fault.STOP_ALL, false);
         nodes.awaitRedundant();
         alerts.requireSilence();
@@ -314,8 +320,10 @@ final class NodeAdversary {
         // Receipts of earlier writes may still be on their way.
         Await.pause(1_000);
         long[] ends = IntStream.range(0, ChaosPlan.SLOTS).mapToLong(known::end).toArray();
-        Await.until("two nodes take writes for all partitions", Nodes.PATIENCE, () -> IntStream.range(0, ends.length)
-                .allMatch(slot -> known.end(slot) > ends[slot]));
+        Await.until(
+                "two nodes take writes for all partitions",
+                Nodes.PATIENCE,
+                () -> IntStream.range(0, ends.length).allMatch(slot -> known.end(slot) > ends[slot]));
         note("two nodes serve");
     }
 

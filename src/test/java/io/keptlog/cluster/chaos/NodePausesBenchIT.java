@@ -201,8 +201,10 @@ class NodePausesBenchIT {
 
         private void awaitSuccessAfter(Duration time) {
             long from = System.nanoTime() + time.toNanos();
-            Await.until("all partitions serve", Nodes.PATIENCE, () -> probes().allMatch(
-                            probe -> probe.succeededNanos - from > 0));
+            Await.until(
+                    "all partitions serve",
+                    Nodes.PATIENCE,
+                    () -> probes().allMatch(probe -> probe.succeededNanos - from > 0));
         }
 
         private Stream<Probe> probes() {

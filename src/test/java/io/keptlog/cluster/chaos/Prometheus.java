@@ -71,8 +71,7 @@ final class Prometheus {
                     metrics_path: /actuator/prometheus
                     basic_auth: {username: '%s', password: '%s'}
                     static_configs: [{targets: [%s]}]
-                """
-                .formatted(cluster.certificates().bothAuthorities(), Client.USERNAME, Client.PASSWORD, targets);
+                """.formatted(cluster.certificates().bothAuthorities(), Client.USERNAME, Client.PASSWORD, targets);
     }
 
     /** The advice of each alert that fires now, by its name. The consumer of {@link ChaosArchive} is meant to fall behind, so it is left out. */

@@ -169,15 +169,23 @@ final class Stalls {
     /** A login writes to the audit log. */
     private void requireService() {
         for (Client server : cluster.clients()) {
-            requireAnswer("a login with a blocked log", () -> server.as(null)
-                    .post("/users/login", "{'username': '%s', 'password': '%s'}", Client.USERNAME, Client.PASSWORD));
+            requireAnswer(
+                    "a login with a blocked log",
+                    () -> server.as(null)
+                            .post(
+                                    "/users/login",
+                                    "{'username': '%s', 'password': '%s'}",
+                                    Client.USERNAME,
+                                    Client.PASSWORD));
         }
         jobs.judge().requireProgress("during " + Kind.BLOCKED_LOG, List.of());
     }
 
     private void requireAnswer(String what, Supplier<Reply> request) {
-        Awaitility.await(what).pollInSameThread().atMost(plan.progressLimit()).untilAsserted(() -> request.get()
-                .expect(200));
+        Awaitility.await(what)
+                .pollInSameThread()
+                .atMost(plan.progressLimit())
+                .untilAsserted(() -> request.get().expect(200));
     }
 
     private void renew(Duration validFor) {

@@ -79,10 +79,12 @@ class DamagedEndTest {
             log.saveHighWaterMark(null);
         }
         var copies = new BookieCopies(broker.client);
-        cluster.bookies().forEach(bookie -> Awaitility.await()
-                .atMost(Duration.ofMinutes(1))
-                .ignoreExceptions()
-                .until(() -> soon().get(copies.read(bookie.id(), new EntryPosition(log.openLedger(), LAST))) != null));
+        cluster.bookies()
+                .forEach(bookie -> Awaitility.await()
+                        .atMost(Duration.ofMinutes(1))
+                        .ignoreExceptions()
+                        .until(() -> soon().get(copies.read(bookie.id(), new EntryPosition(log.openLedger(), LAST)))
+                                != null));
     }
 
     /** The bookie then answers with an I/O error instead of the copy. It must be stopped. */
@@ -237,8 +239,9 @@ class DamagedEndTest {
                 soon().get(ledger.appendAsync("<snapshot>".getBytes(ISO_8859_1)));
                 soon().get(ledger.closeAsync());
                 snapshot = ledger.getId();
-                former.metadata.update("/keptlog/producers/" + PartitionStorage.name(spec), before -> ("1," + snapshot)
-                        .getBytes(ISO_8859_1));
+                former.metadata.update(
+                        "/keptlog/producers/" + PartitionStorage.name(spec),
+                        before -> ("1," + snapshot).getBytes(ISO_8859_1));
             }
             cluster.bookies().forEach(LocalBookie::close);
             for (int bookie = 0; bookie < 2; bookie++) {

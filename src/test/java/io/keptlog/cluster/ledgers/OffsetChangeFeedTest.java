@@ -39,9 +39,11 @@ class OffsetChangeFeedTest {
         }
 
         Map<ConsumerKey, List<String>> records() {
-            return Map.copyOf(Maps.transformValues(claims, all -> all.list().stream()
-                    .map(one -> one.number() + " " + one.end())
-                    .toList()));
+            return Map.copyOf(Maps.transformValues(
+                    claims,
+                    all -> all.list().stream()
+                            .map(one -> one.number() + " " + one.end())
+                            .toList()));
         }
     }
 

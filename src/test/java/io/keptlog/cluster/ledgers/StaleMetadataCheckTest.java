@@ -44,9 +44,10 @@ class StaleMetadataCheckTest {
                 admin.metadata.delete(registration);
                 cluster.restart(1);
 
-                Await.until("the report", Duration.ofSeconds(30), () -> !broker.reports()
-                        .list()
-                        .isEmpty());
+                Await.until(
+                        "the report",
+                        Duration.ofSeconds(30),
+                        () -> !broker.reports().list().isEmpty());
                 assertThat(broker.reports().list().getFirst().detail())
                         .startsWith("ZooKeeper is older than the bookies");
             }

@@ -191,7 +191,7 @@ class TimeOutsTest {
         var former = new ProducerSnapshots(client, broker.metadata, () -> POLICY, name, () -> true);
         former.store(new ProducerSnapshots.Snapshot(1, snapshotWithThreeBlocks()));
         StoredFrame frame = mock(StoredFrame.class, RETURNS_DEEP_STUBS);
-        IntStream.range(0, 20).forEach(unused -> former.passed(frame));
+        IntStream.range(0, 20).forEach(_ -> former.passed(frame));
         var next = new ProducerSnapshots(broker.client, broker.metadata, () -> POLICY, name, () -> true);
         ProducerSnapshot loaded = next.read().producers();
 
@@ -227,8 +227,9 @@ class TimeOutsTest {
         }
 
         assertThat(owner.read().producers().blockIds()).isEmpty();
-        assertThat(stored.blockIds()).hasSize(3).allSatisfy(block -> verify(client, times(leaseHolds ? 1 : 0))
-                .deleteLedger(block));
+        assertThat(stored.blockIds())
+                .hasSize(3)
+                .allSatisfy(block -> verify(client, times(leaseHolds ? 1 : 0)).deleteLedger(block));
     }
 
     @Test
@@ -289,7 +290,7 @@ class TimeOutsTest {
                 }
                 assertThatThrownBy(() -> soon().get(read)).hasCauseInstanceOf(BKException.class);
             }
-            var unused = copies.readLast(bookie, 1);
+            var _ = copies.readLast(bookie, 1);
             try (Socket next = silent.accept()) {
                 next.setSoTimeout(60_000);
                 assertThat(next.getInputStream().read()).isNotNegative();

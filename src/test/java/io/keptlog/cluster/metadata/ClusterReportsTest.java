@@ -36,7 +36,7 @@ class ClusterReportsTest {
             var owner = new ClusterReports(metadata);
             var announced = new AtomicBoolean();
             // The store calls its listeners in order.
-            var unused = metadata.store().registerCancellableListener(change -> {
+            var _ = metadata.store().registerCancellableListener(change -> {
                 if (change.getType() == NotificationType.Modified) {
                     announced.set(true);
                 }

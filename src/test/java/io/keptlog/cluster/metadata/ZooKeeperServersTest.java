@@ -18,9 +18,10 @@ class ZooKeeperServersTest {
         try (var cluster = new LocalCluster(directory, 0)) {
             var servers = new ZooKeeperServers(cluster.metadataUri());
             // ZooKeeper and an empty BookKeeper have about five each.
-            Awaitility.await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> assertThat(
-                            servers.list().getFirst().znodes())
-                    .isBetween(8L, 20L));
+            Awaitility.await()
+                    .atMost(Duration.ofSeconds(30))
+                    .untilAsserted(
+                            () -> assertThat(servers.list().getFirst().znodes()).isBetween(8L, 20L));
         }
     }
 }

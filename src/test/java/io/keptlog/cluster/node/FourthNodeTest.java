@@ -65,17 +65,19 @@ class FourthNodeTest {
         eventually().untilAsserted(() -> assertThat(lacking()).containsExactly(bookie(3)));
 
         start(3);
-        eventually().during(Duration.ofSeconds(6)).untilAsserted(() -> assertThat(
-                        brokers.keySet().stream().map(this::entriesOn))
-                .containsOnly(3L * LEDGERS * MESSAGES.size() / 4));
+        eventually()
+                .during(Duration.ofSeconds(6))
+                .untilAsserted(() -> assertThat(brokers.keySet().stream().map(this::entriesOn))
+                        .containsOnly(3L * LEDGERS * MESSAGES.size() / 4));
         eventually().untilAsserted(() -> assertThat(lacking()).isEmpty());
         for (PartitionRef partition : partitions) {
-            eventually().untilAsserted(() -> assertThat(brokers.get(0)
-                            .replication()
-                            .depth(partition, new EntryPlace(0, 0), 100)
-                            .ranges())
-                    .isNotEmpty()
-                    .allMatch(range -> range.present() == 3));
+            eventually()
+                    .untilAsserted(() -> assertThat(brokers.get(0)
+                                    .replication()
+                                    .depth(partition, new EntryPlace(0, 0), 100)
+                                    .ranges())
+                            .isNotEmpty()
+                            .allMatch(range -> range.present() == 3));
             assertThat(LedgerFixture.readAll(log(partition), 0).equals(MESSAGES))
                     .isTrue();
         }

@@ -41,8 +41,11 @@ class FullNodeTest {
             try (var broker = nodes.openBroker(0)) {
                 PartitionRef topic = LocalCluster.createTopic(broker, 1, Map.of());
                 PartitionLog log = LocalCluster.log(broker, topic);
-                Await.until("the bookies are known to sync", PATIENCE, () -> broker.replication().bookies().stream()
-                        .allMatch(bookie -> bookie.journalSync() == JournalSync.SYNCED));
+                Await.until(
+                        "the bookies are known to sync",
+                        PATIENCE,
+                        () -> broker.replication().bookies().stream()
+                                .allMatch(bookie -> bookie.journalSync() == JournalSync.SYNCED));
                 File space = disk.mountPoint().toFile();
                 long reserve = DiskReserve.of(space.getTotalSpace()).sendsBytes();
                 assertThat(broker.lacksRoomFor(topic)).isFalse();

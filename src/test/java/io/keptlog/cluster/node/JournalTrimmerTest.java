@@ -72,9 +72,10 @@ class JournalTrimmerTest {
                 append(log, 10);
             }
             broker.storage.delete(spec);
-            Await.until("the bookie has deleted the ledger", PATIENCE, () -> storage()
-                    .ledgers()
-                    .isEmpty());
+            Await.until(
+                    "the bookie has deleted the ledger",
+                    PATIENCE,
+                    () -> storage().ledgers().isEmpty());
         }
         awaitShortJournal();
     }
@@ -178,8 +179,9 @@ class JournalTrimmerTest {
 
     /** The file before the newest stays until something is written to the newest. */
     private void awaitShortJournal() {
-        Awaitility.await().atMost(PATIENCE).untilAsserted(() -> assertThat(journals())
-                .hasSizeBetween(1, 2));
+        Awaitility.await()
+                .atMost(PATIENCE)
+                .untilAsserted(() -> assertThat(journals()).hasSizeBetween(1, 2));
     }
 
     private String[] journals() {

@@ -86,8 +86,8 @@ final class LocalNodes implements AutoCloseable {
     }
 
     Future<?> launch(int node) {
-        return starts.submit(
-                () -> running.put(node, Node.start(settings(node), login, why -> failures.put(node, why))));
+        return starts.submit(() ->
+                running.put(node, Node.start(settings(node), login, why -> failures.put(node, why))));
     }
 
     void start(int... nodes) throws Exception {

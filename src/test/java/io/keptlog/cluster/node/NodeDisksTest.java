@@ -59,8 +59,10 @@ class NodeDisksTest {
                             && finding.text().contains("messages"));
 
             Files.delete(filler);
-            Await.until("the space is back", Duration.ofSeconds(30), () -> one.findings()
-                    .isEmpty());
+            Await.until(
+                    "the space is back",
+                    Duration.ofSeconds(30),
+                    () -> one.findings().isEmpty());
         }
     }
 

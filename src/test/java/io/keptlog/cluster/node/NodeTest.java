@@ -131,8 +131,12 @@ class NodeTest {
                 sendToAll(broker, topic);
                 nodes.start(2);
                 sendToAll(broker, topic);
-                Await.until("three copies of everything", PATIENCE, () -> broker.replication().streamDepths().stream()
-                        .anyMatch(stream -> stream.counts().equals(DepthCounts.full((long) PARTITIONS * sent.size()))));
+                Await.until(
+                        "three copies of everything",
+                        PATIENCE,
+                        () -> broker.replication().streamDepths().stream()
+                                .anyMatch(stream ->
+                                        stream.counts().equals(DepthCounts.full((long) PARTITIONS * sent.size()))));
                 assertThat(broker.replication()
                                 .depth(topic, EntryPlace.FIRST, 1_000)
                                 .notFull())
@@ -175,9 +179,10 @@ class NodeTest {
             String further = nodes.addresses.get(3).toString();
             try (var clocks = new NodeClocks(
                     nodes.listed.getFirst().toString(), nodes.listed, () -> List.of(further), nodes.login)) {
-                Await.until("the others would notice its silence", PATIENCE, () -> clocks.ask()
-                        .get(further)
-                        .isPresent());
+                Await.until(
+                        "the others would notice its silence",
+                        PATIENCE,
+                        () -> clocks.ask().get(further).isPresent());
                 assertThat(clocks.ask().keySet())
                         .filteredOn(witness -> !clocks.votes(witness))
                         .containsExactly(further);
@@ -196,8 +201,11 @@ class NodeTest {
     }
 
     private static void showsTheSignalsOfAllBookies(BookKeeperStore broker) {
-        Await.until("all bookies have answered", PATIENCE, () -> broker.replication().bookies().stream()
-                .allMatch(bookie -> bookie.signals().status() == BookieSignals.Status.UP));
+        Await.until(
+                "all bookies have answered",
+                PATIENCE,
+                () -> broker.replication().bookies().stream()
+                        .allMatch(bookie -> bookie.signals().status() == BookieSignals.Status.UP));
         assertThat(broker.replication().bookies()).hasSize(3).allSatisfy(bookie -> {
             assertThat(bookie.signals().forceWriteQueue()).isNotNull();
             assertThat(bookie.signals().addsInProgress()).isNotNull();
@@ -210,10 +218,12 @@ class NodeTest {
         try (var nodes = new LocalNodes(directory, null)) {
             nodes.start(0, 1, 2);
             nodes.stop(1, 2);
-            Await.until("the third names both", PATIENCE, () -> String.valueOf(
-                            nodes.get(0).outage())
-                    .endsWith("Node %s does not answer. Node %s does not answer."
-                            .formatted(nodes.listed.get(1), nodes.listed.get(2))));
+            Await.until(
+                    "the third names both",
+                    PATIENCE,
+                    () -> String.valueOf(nodes.get(0).outage())
+                            .endsWith("Node %s does not answer. Node %s does not answer."
+                                    .formatted(nodes.listed.get(1), nodes.listed.get(2))));
             for (int node : List.of(1, 2)) {
                 FileSystemUtils.copyRecursively(nodes.disk(node), directory.resolve("old-" + node));
             }
@@ -278,8 +288,11 @@ class NodeTest {
     }
 
     private void send(BookKeeperStore broker, PartitionRef topic) {
-        Await.until("the bookies are known to sync", PATIENCE, () -> broker.replication().bookies().stream()
-                .allMatch(bookie -> bookie.journalSync() == JournalSync.SYNCED));
+        Await.until(
+                "the bookies are known to sync",
+                PATIENCE,
+                () -> broker.replication().bookies().stream()
+                        .allMatch(bookie -> bookie.journalSync() == JournalSync.SYNCED));
         sendToAll(broker, topic);
     }
 

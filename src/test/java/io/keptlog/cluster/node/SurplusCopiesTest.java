@@ -112,9 +112,12 @@ class SurplusCopiesTest {
             surplus.collect();
             cluster.bookies().getFirst().close();
             cluster.restart(0);
-            Awaitility.await().atMost(Duration.ofMinutes(1)).ignoreExceptions().untilAsserted(() -> assertThat(
-                            soon().get(copies.read(first, entry)).bytes())
-                    .isEqualTo(original.bytes()));
+            Awaitility.await()
+                    .atMost(Duration.ofMinutes(1))
+                    .ignoreExceptions()
+                    .untilAsserted(() -> assertThat(
+                                    soon().get(copies.read(first, entry)).bytes())
+                            .isEqualTo(original.bytes()));
         }
     }
 

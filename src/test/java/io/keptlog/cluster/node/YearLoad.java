@@ -181,7 +181,7 @@ final class YearLoad {
     }
 
     private void forEachQueue(List<Client> clients, BiConsumer<Client, Queue> action) {
-        var unused = IntStream.range(0, queues)
+        var _ = IntStream.range(0, queues)
                 .boxed()
                 .gather(Gatherers.mapConcurrent(AT_ONCE, number -> {
                     action.accept(clients.get(number % clients.size()), new Queue(number));

@@ -149,7 +149,7 @@ class ClusterCatalogLeaseTest {
                 reached.complete(null);
                 soon().parkUntilDone(released);
             };
-            var unused = lease.refreshSoon();
+            var _ = lease.refreshSoon();
             assertThat(reached).succeedsWithin(Duration.ofMinutes(1));
             return released;
         }

@@ -62,10 +62,11 @@ class FitnessCheckTest {
         when(metadata.watch(any())).thenReturn(new ChangeWatch(null));
         var silenceReports = new SilenceReports(metadata, self);
         when(brokers.silenceReports()).thenReturn(silenceReports);
-        ClockWitnesses witnesses =
-                () -> ALL.stream().collect(Collectors.toMap(Broker::peerAddress, other -> Optional.of(
-                                new ClockWitnesses.Reading(timeOf(other), System.nanoTime()))
-                        .filter(reading -> !broken.contains(self.name() + other.name()))));
+        ClockWitnesses witnesses = () -> ALL.stream()
+                .collect(Collectors.toMap(
+                        Broker::peerAddress,
+                        other -> Optional.of(new ClockWitnesses.Reading(timeOf(other), System.nanoTime()))
+                                .filter(reading -> !broken.contains(self.name() + other.name()))));
         var clock = new MajorityClock(() -> timeOf(self), System::nanoTime, Optional::empty, List::of);
         return new FitnessCheck(brokers, clock, witnesses, "Broker " + self.name(), Duration.ZERO);
     }

@@ -178,9 +178,10 @@ class WrongClockTest {
 
             metadata.children("/keptlog/brokers").forEach(id -> metadata.delete("/keptlog/brokers/" + id));
 
-            Await.until("it doubts its clock", PATIENCE, () -> broker.logs()
-                    .fitness()
-                    .has(Cause.CLOCK_UNCONFIRMED));
+            Await.until(
+                    "it doubts its clock",
+                    PATIENCE,
+                    () -> broker.logs().fitness().has(Cause.CLOCK_UNCONFIRMED));
             assertThat(broker.clock().instant()).isCloseTo(Instant.now(), within(Duration.ofSeconds(30)));
 
             try (var next = cluster.openBroker("next");
@@ -203,8 +204,12 @@ class WrongClockTest {
     }
 
     private static void awaitAgreedTime(BookKeeperStore... brokers) {
-        Await.until("the brokers have agreed on the time", PATIENCE, () -> Stream.of(brokers)
-                .allMatch(one -> ((MajorityClock) one.clock()).witnessedTime().isPresent()));
+        Await.until(
+                "the brokers have agreed on the time",
+                PATIENCE,
+                () -> Stream.of(brokers)
+                        .allMatch(one ->
+                                ((MajorityClock) one.clock()).witnessedTime().isPresent()));
     }
 
     /** One round of retention, so much later than now. */

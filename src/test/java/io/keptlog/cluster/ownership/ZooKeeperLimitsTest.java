@@ -131,8 +131,10 @@ class ZooKeeperLimitsTest {
 
             catalog.deleteUnusedValues();
 
-            Await.until("unused values are deleted", Duration.ofMinutes(1), () -> leftOver.stream()
-                    .noneMatch(zooKeeper::has));
+            Await.until(
+                    "unused values are deleted",
+                    Duration.ofMinutes(1),
+                    () -> leftOver.stream().noneMatch(zooKeeper::has));
             assertThat(metadata.children("/keptlog/streams")).hasSize(1);
         }
     }

@@ -209,8 +209,9 @@ class HealingTest {
             auditor.start();
             eventually().until(() -> verdict(auditor) != SecondCopy.UNCHECKED);
             assertThat(verdict(auditor)).isEqualTo(SecondCopy.MISSING);
-            eventually().untilAsserted(() -> assertThat(auditor.result(spec).failures())
-                    .anyMatch(failure -> failure.contains("too close to its reserve")));
+            eventually()
+                    .untilAsserted(() -> assertThat(auditor.result(spec).failures())
+                            .anyMatch(failure -> failure.contains("too close to its reserve")));
             assertThat(auditor.result(spec).written()).isZero();
             eventually().until(() -> auditor.healing() == null);
             assertThat(auditor.result(spec).counts().belowAckQuorum()).isEqualTo(10);

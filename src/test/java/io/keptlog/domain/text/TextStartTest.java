@@ -9,9 +9,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class TextStartTest {
     @ParameterizedTest
-    @CsvSource(
-            textBlock =
-                    """
+    @CsvSource(textBlock = """
             gzip,                          1f8b08,                           true
             zstd,                          28b52ffd0458,                     true
             bzip2,                         425a6839314159265359c1c080e20000, true

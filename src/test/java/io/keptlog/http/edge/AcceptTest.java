@@ -18,10 +18,7 @@ class AcceptTest {
             List.of(MediaType.APPLICATION_JSON, MediaType.APPLICATION_OCTET_STREAM, MediaType.TEXT_EVENT_STREAM);
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             ''                                                     | json
             text/event-stream, application/json                    | event-stream
             */*, text/event-stream                                 | event-stream

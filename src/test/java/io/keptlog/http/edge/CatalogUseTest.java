@@ -18,10 +18,7 @@ class CatalogUseTest {
     ApplicationContext beans;
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             NONE      | GET     | /ping / /actuator/health/liveness
             NONE      | OPTIONS | /streams
             IN_OUTAGE | GET     | /actuator /actuator/prometheus /metrics /stats /stats/history /attention /durability /archive /users/me
@@ -38,7 +35,8 @@ class CatalogUseTest {
         var routes = new CatalogUse.Routes(
                 Stream.of(beans.getBeanNamesForAnnotation(RestController.class)).map(beans::getType));
 
-        assertThat(paths.split(" ")).allSatisfy(path -> assertThat(routes.of(new MockHttpServletRequest(method, path)))
-                .isEqualTo(use));
+        assertThat(paths.split(" "))
+                .allSatisfy(path -> assertThat(routes.of(new MockHttpServletRequest(method, path)))
+                        .isEqualTo(use));
     }
 }

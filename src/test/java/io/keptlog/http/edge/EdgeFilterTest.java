@@ -16,10 +16,7 @@ class EdgeFilterTest {
     int port;
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     GET     | /ping                           | Accept | */*                       | 200
                     GET     | /actuator/health/liveness       | Accept | */*                       | 200
                     GET     | /streams/absent/topics/t/events | Accept | */*                       | 404

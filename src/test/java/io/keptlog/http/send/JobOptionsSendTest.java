@@ -65,22 +65,19 @@ class JobOptionsSendTest {
 
     @Test
     void eachEventHasItsOwnOptionsAndLosesThemWhenItIsSentAgain() {
-        send(
-                        "?task=usual",
-                        """
+        send("?task=usual", """
                         {'data': 0, 'task': 'own', 'unique': 'größe', 'expires': '90000ms', 'deliver_after': '1h'},
                         {'data': 1, 'replace': 'b', 'key': 'acme'},
-                        {'data': 2}""",
-                        "k")
-                .expect(201);
+                        {'data': 2}""", "k").expect(201);
         send("?expires=2d&replace=all", "{'data': 3, 'unique': 'own', 'expires': '1s'}")
                 .expect(201);
         Reply read = read().has("/events/0/headers/keptlog-task", "own")
                 .has("/events/1/headers/keptlog-task", "usual")
                 .has("/events/1/key", "acme");
         assertThat(read.at("/events").findValuesAsString("key")).containsExactly("acme");
-        assertThat(read.at("/events").valueStream().map(event -> event.path("job_options")
-                        .toString()))
+        assertThat(read.at("/events")
+                        .valueStream()
+                        .map(event -> event.path("job_options").toString()))
                 .containsExactly(
                         "{\"expires\":\"90s\",\"unique\":\"größe\"}",
                         "{\"replace\":\"b\"}",

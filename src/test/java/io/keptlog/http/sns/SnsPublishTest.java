@@ -388,8 +388,9 @@ class SnsPublishTest extends SnsFixture {
                 .expect(200);
         Map.of(longest, 1, "u.fifo", 2).forEach((topic, copies) -> {
             sns.subscribe(topic, "q.fifo").expect(200);
-            Stream.of("g", "g", "h").forEach(group -> sns.publish(topic, "same", "MessageGroupId", group)
-                    .expect(200));
+            Stream.of("g", "g", "h")
+                    .forEach(group ->
+                            sns.publish(topic, "same", "MessageGroupId", group).expect(200));
             assertThat(sns.drain("q.fifo")).hasSize(copies);
         });
     }

@@ -129,8 +129,9 @@ public final class SimulatedHost {
     /** A class is initialized only in the first history, which must not get other dice for that. */
     @Replaces(SecureRandom.class)
     public static long nextLong(SecureRandom random) {
-        boolean once = StackWalker.getInstance().walk(frames -> frames.limit(4)
-                .anyMatch(frame -> frame.getMethodName().equals("<clinit>")));
+        boolean once = StackWalker.getInstance()
+                .walk(frames ->
+                        frames.limit(4).anyMatch(frame -> frame.getMethodName().equals("<clinit>")));
         return once ? 0x9E37_79B9_7F4A_7C15L : machine.dice.nextLong();
     }
 

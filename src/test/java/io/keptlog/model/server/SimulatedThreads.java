@@ -94,7 +94,7 @@ public final class SimulatedThreads {
         } finally {
             timer.cancel();
             if (timer.fired()) {
-                boolean unused = Thread.interrupted();
+                boolean _ = Thread.interrupted();
             }
         }
     }

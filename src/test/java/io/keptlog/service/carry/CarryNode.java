@@ -302,7 +302,7 @@ final class CarryNode implements AutoCloseable {
         try (DataDirectory held = DataDirectory.open(disk, DATA, clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(held, journals)) {
             var clean = CleanShutdownFile.read(disk, DATA).end(spec.ref(), spec.incarnation());
-            var unused = new Repairer(disk, held.root(), reports, clock)
+            var _ = new Repairer(disk, held.root(), reports, clock)
                     .apply(RepairPlanner.plan(disk, DATA, spec, clean, mode));
         }
         start();

@@ -32,7 +32,7 @@ class IndexShareTest {
         node.group(GROUP, "order", "none");
         long dueMillis = node.wallMillis + Duration.ofDays(1).toMillis();
         for (int i = 0; i < ROUNDS; i++) {
-            IntStream.range(0, 3).forEach(unused -> sent.add(node.send("k", dueMillis)));
+            IntStream.range(0, 3).forEach(_ -> sent.add(node.send("k", dueMillis)));
             assertThat(node.claim(GROUP, 1)).isNull();
             node.passes(Duration.ofMinutes(2));
             round.run();

@@ -87,8 +87,7 @@ class ApplyDefinitionsTest extends DefinitionsFixture {
     @Test
     void aMistakeAnywhereChangesNothing() {
         apply(FILE);
-        String mistakes =
-                """
+        String mistakes = """
                 durability: persisted | durability: replicated | Line 21 (durability): The topic has the durability persisted
                 partitions: 2 | partitions: 1 | Line 20 (partitions): The topic has 2 partitions
                 30 days | soon | Allowed: a duration

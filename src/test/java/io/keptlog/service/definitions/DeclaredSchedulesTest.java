@@ -21,8 +21,7 @@ import org.yaml.snakeyaml.Yaml;
 import tools.jackson.databind.json.JsonMapper;
 
 class DeclaredSchedulesTest extends DefinitionsFixture {
-    private static final String SCHEDULES =
-            """
+    private static final String SCHEDULES = """
             streams:
               shop:
                 queues:

@@ -26,8 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A file mends what it declares, or says that it does not work. */
 class DeclaredThingsWorkTest extends DefinitionsFixture {
-    private static final String HOOKED =
-            """
+    private static final String HOOKED = """
             streams:
               shop:
                 topics:
@@ -233,9 +232,7 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
                           web:
                             access_keys: {%s: {stream: shop, id: %s, secret: "${KEY}"}}
                             personal_access_tokens: {main: {secret: "${TOKEN}"}}
-                        """
-                                .formatted(key.keyName(), key.keyId()))
-                        .text(),
+                        """.formatted(key.keyName(), key.keyId())).text(),
                 Map.of("KEY", key.secret(), "TOKEN", token, "INBOX", inbox.replace("/inboxes/", "")));
         assertThat(send(root, declared, false).expect(200).at("/changes")).isEmpty();
 
@@ -253,12 +250,11 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
     @Tag("long")
     void whatDependsOnAUserIsNamedAndTakenOver(String how) {
         applyAsOperator();
-        Reply change =
-                switch (how) {
-                    case "deleted" -> deactivateAndDelete();
-                    case "deactivated" -> root.put("/users/" + web, "{'status': 'inactive'}");
-                    default -> root.put("/users/" + web + "/permissions", "{'permissions': null}");
-                };
+        Reply change = switch (how) {
+            case "deleted" -> deactivateAndDelete();
+            case "deactivated" -> root.put("/users/" + web, "{'status': 'inactive'}");
+            default -> root.put("/users/" + web + "/permissions", "{'permissions': null}");
+        };
         assertThat(change.expect(204).header("Keptlog-Warning"))
                 .contains("senders_stopped", "inbox " + shop + "/orders/hook", "group " + shop + "/orders/billing");
         hook().expect(403);
@@ -271,8 +267,9 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
         hook().expect(200, 201);
         assertThat(findings()).isEmpty();
         assertThat(apply(HOOKED).at("/changes")).isEmpty();
-        Awaitility.await().atMost(Duration.ofSeconds(60)).untilAsserted(() -> root.get(Client.topic(shop, "failed"))
-                .has("/messages_count", 1));
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(60))
+                .untilAsserted(() -> root.get(Client.topic(shop, "failed")).has("/messages_count", 1));
     }
 
     /** Returns the reply to the deactivation. */
@@ -335,8 +332,9 @@ class DeclaredThingsWorkTest extends DefinitionsFixture {
                 .hasToString("[[\"no longer expires\"], [\"no longer expires\"]]");
         assertThat(warnings(forGood)).isEmpty();
         sqs().send("mails", "hello");
-        Stream.of(1, 30).forEach(days -> root.delete("/personal-access-tokens/" + web + "-" + days)
-                .expect(204));
+        Stream.of(1, 30)
+                .forEach(days -> root.delete("/personal-access-tokens/" + web + "-" + days)
+                        .expect(204));
     }
 
     @Test

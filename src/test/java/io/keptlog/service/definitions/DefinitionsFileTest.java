@@ -100,11 +100,7 @@ class DefinitionsFileTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             streams:~  a:~  a:                             | Line 3 (a): This key appears twice; it is also on line 2
             streams:~\ta:                                  | Line 2: YAML does not allow a tab
             streams:~\u00A0\u00A0a:                        | no-break space

@@ -23,8 +23,7 @@ import tools.jackson.databind.json.JsonMapper;
 @ServerTest
 abstract class DefinitionsFixture {
     /** Each entry comes before the one that it needs. */
-    static final String FILE =
-            """
+    static final String FILE = """
             users:
               web:
                 password: ${PASSWORD}

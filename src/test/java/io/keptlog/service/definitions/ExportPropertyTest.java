@@ -205,52 +205,44 @@ class ExportPropertyTest {
         String group = topic == null || topic.groups().isEmpty()
                 ? path + "/consumer-groups/0"
                 : path + "/consumer-groups/" + pick(List.copyOf(topic.groups().keySet()));
-        Reply reply =
-                switch (kind) {
-                    case 0 ->
-                        call(
-                                "POST",
-                                stream + "/topics",
-                                Map.of(
-                                        "name",
-                                        pick(TEXTS),
-                                        "partitions_count",
-                                        random.nextInt(3),
-                                        "options",
-                                        some(OF_TOPICS, 4)));
-                    case 1 -> call("POST", stream + "/queues", Map.of("name", queue, "options", some(OF_GROUPS, 8)));
-                    case 2 -> sqs.create(queue, queue.endsWith(".fifo") ? "'FifoQueue': 'true'" : "");
-                    case 3, 4 ->
-                        call(
-                                "POST",
-                                path + "/consumer-groups",
-                                Map.of("name", pick(TEXTS), "options", some(OF_GROUPS, 5)));
-                    case 5 -> call("PUT", group, Map.of("options", some(OF_GROUPS, 5)));
-                    case 6 -> call("PUT", group, Map.of("reset", List.of(pick(GroupOption.KEYS))));
-                    case 7, 8, 9 ->
-                        sqs.post(
-                                "/",
-                                "SetQueueAttributes",
-                                json(Map.of("QueueUrl", sqs.url(queue), "Attributes", attribute())));
-                    case 10 ->
-                        sqs.post(
-                                "/",
-                                "TagQueue",
-                                json(Map.of(
-                                        "QueueUrl",
-                                        sqs.url(queue),
-                                        "Tags",
-                                        Map.of(
-                                                pick(TEXTS) + pick(CONTROLS),
-                                                pick(CONTROLS) + pick(TEXTS) + pick(CONTROLS)))));
-                    case 11 -> createInbox(path);
-                    case 12 ->
-                        call(
-                                "PUT",
-                                path,
-                                random.nextBoolean() ? Map.of("name", pick(TEXTS)) : Map.of("message_expiry", "never"));
-                    default -> root.delete(random.nextBoolean() ? group : path);
-                };
+        Reply reply = switch (kind) {
+            case 0 ->
+                call(
+                        "POST",
+                        stream + "/topics",
+                        Map.of(
+                                "name",
+                                pick(TEXTS),
+                                "partitions_count",
+                                random.nextInt(3),
+                                "options",
+                                some(OF_TOPICS, 4)));
+            case 1 -> call("POST", stream + "/queues", Map.of("name", queue, "options", some(OF_GROUPS, 8)));
+            case 2 -> sqs.create(queue, queue.endsWith(".fifo") ? "'FifoQueue': 'true'" : "");
+            case 3, 4 ->
+                call("POST", path + "/consumer-groups", Map.of("name", pick(TEXTS), "options", some(OF_GROUPS, 5)));
+            case 5 -> call("PUT", group, Map.of("options", some(OF_GROUPS, 5)));
+            case 6 -> call("PUT", group, Map.of("reset", List.of(pick(GroupOption.KEYS))));
+            case 7, 8, 9 ->
+                sqs.post(
+                        "/", "SetQueueAttributes", json(Map.of("QueueUrl", sqs.url(queue), "Attributes", attribute())));
+            case 10 ->
+                sqs.post(
+                        "/",
+                        "TagQueue",
+                        json(Map.of(
+                                "QueueUrl",
+                                sqs.url(queue),
+                                "Tags",
+                                Map.of(pick(TEXTS) + pick(CONTROLS), pick(CONTROLS) + pick(TEXTS) + pick(CONTROLS)))));
+            case 11 -> createInbox(path);
+            case 12 ->
+                call(
+                        "PUT",
+                        path,
+                        random.nextBoolean() ? Map.of("name", pick(TEXTS)) : Map.of("message_expiry", "never"));
+            default -> root.delete(random.nextBoolean() ? group : path);
+        };
         assertThat(reply.status()).as(reply.toString()).isLessThan(500);
     }
 
@@ -301,8 +293,9 @@ class ExportPropertyTest {
         var topics = new Tree();
         for (TopicEntry topic : stored().topics().values()) {
             var inboxes = new Tree();
-            topic.inboxes().forEach((key, inbox) -> inboxes.members()
-                    .put(key, Map.of("secret", "${S" + inbox.sha256Hex() + "}")));
+            topic.inboxes()
+                    .forEach((key, inbox) ->
+                            inboxes.members().put(key, Map.of("secret", "${S" + inbox.sha256Hex() + "}")));
             topics.section(topic.name(), new Tree().section("inboxes", inboxes));
         }
         return json(Map.of(

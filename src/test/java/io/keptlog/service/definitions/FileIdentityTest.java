@@ -31,9 +31,7 @@ class FileIdentityTest {
     }
 
     @ParameterizedTest(name = "{0}")
-    @CsvSource(
-            textBlock =
-                    """
+    @CsvSource(textBlock = """
             one name,                            shop, pc:/a/x.yaml, abc, shop, ci:/b/y.yaml,  z,   sure
             two names at one place,              shop, pc:/a/x.yaml, abc, blog, pc:/a/x.yaml,  abc, none
             a name that is taken out,            shop, pc:/a/x.yaml, abc, '',   pc:/a/x.yaml,  ab,  none

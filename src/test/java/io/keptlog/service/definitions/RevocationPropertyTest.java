@@ -247,17 +247,14 @@ class RevocationPropertyTest {
     private List<String> applyFile(Credential one) {
         String user = one.path.getFirst();
         String name = one.path.getLast();
-        String text =
-                switch (one.kind) {
-                    case PASSWORD -> "users: {%s: {password: '${S}'}}".formatted(user);
-                    case KEY ->
-                        "users: {%s: {access_keys: {%s: {stream: %s, id: %s, secret: '${S}'}}}}"
-                                .formatted(user, name, one.stream, one.id);
-                    case TOKEN -> "users: {%s: {%s: {%s: {secret: '${S}'}}}}".formatted(user, TOKEN, name);
-                    default ->
-                        "streams: {%s: {topics: {%s: {inboxes: {%s: {secret: '${S}'}}}}}}"
-                                .formatted(one.path.toArray());
-                };
+        String text = switch (one.kind) {
+            case PASSWORD -> "users: {%s: {password: '${S}'}}".formatted(user);
+            case KEY ->
+                "users: {%s: {access_keys: {%s: {stream: %s, id: %s, secret: '${S}'}}}}"
+                        .formatted(user, name, one.stream, one.id);
+            case TOKEN -> "users: {%s: {%s: {%s: {secret: '${S}'}}}}".formatted(user, TOKEN, name);
+            default -> "streams: {%s: {topics: {%s: {inboxes: {%s: {secret: '${S}'}}}}}}".formatted(one.path.toArray());
+        };
         Entry file = new DefinitionsFile(text, Map.of("S", one.secret)).parse();
         var draft = new Draft(catalog.state(), Applicant.SERVER);
         new InboxPlanner(inboxes, settings -> settings).plan(file, draft);
@@ -277,24 +274,23 @@ class RevocationPropertyTest {
         }
         createParents(like);
         String name = like.path.getLast();
-        Credential made =
-                switch (like.kind) {
-                    case PASSWORD -> createUser(like.path.getFirst());
-                    case KEY -> {
-                        var key = keys.create(user(like.path).id(), new Name(like.stream), name, Actor.SERVER)
-                                .entry();
-                        yield like.on(key.id(), like.stream).with(keys.secret(key));
-                    }
-                    case TOKEN ->
-                        like.with(tokens.create(user(like.path).id(), name, 0, Actor.SERVER)
-                                .text());
-                    default -> {
-                        var settings = new InboxEntry.Settings(null, null, List.of(), null);
-                        yield like.with(inboxes.create(
-                                        new Name(like.path.get(0)), new Name(like.path.get(1)), name, 0, settings)
+        Credential made = switch (like.kind) {
+            case PASSWORD -> createUser(like.path.getFirst());
+            case KEY -> {
+                var key = keys.create(user(like.path).id(), new Name(like.stream), name, Actor.SERVER)
+                        .entry();
+                yield like.on(key.id(), like.stream).with(keys.secret(key));
+            }
+            case TOKEN ->
+                like.with(tokens.create(user(like.path).id(), name, 0, Actor.SERVER)
+                        .text());
+            default -> {
+                var settings = new InboxEntry.Settings(null, null, List.of(), null);
+                yield like.with(
+                        inboxes.create(new Name(like.path.get(0)), new Name(like.path.get(1)), name, 0, settings)
                                 .secret());
-                    }
-                };
+            }
+        };
         history.add("make by hand " + made);
         working.put(made.path, made);
         files.add(made);
@@ -452,12 +448,11 @@ class RevocationPropertyTest {
     }
 
     private Credential fresh(String kind) {
-        List<String> path =
-                switch (kind) {
-                    case PASSWORD -> List.of(pick(USERS), PASSWORD);
-                    case INBOX -> List.of(pick(STREAMS), pick(TOPICS), pick(NAMES));
-                    default -> List.of(pick(USERS), kind, pick(NAMES));
-                };
+        List<String> path = switch (kind) {
+            case PASSWORD -> List.of(pick(USERS), PASSWORD);
+            case INBOX -> List.of(pick(STREAMS), pick(TOPICS), pick(NAMES));
+            default -> List.of(pick(USERS), kind, pick(NAMES));
+        };
         String prefix = kind.equals(TOKEN) ? "kpt_" : kind.equals(INBOX) ? "kpin_" : "";
         return new Credential(kind, path, prefix + "a-long-enough-secret" + random.nextLong(), newId(), pick(STREAMS));
     }

@@ -14,8 +14,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 class SnsDefinitionsTest extends DefinitionsFixture {
-    private static final String SNS =
-            """
+    private static final String SNS = """
             streams:
               shop:
                 sns_topics:

@@ -39,11 +39,7 @@ class FilterPolicyTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             'a', ''                                 | 'a'; ''; ['x', ['a']]     | 'A'; null; []; {'a': 'a'}
             100, 0                                  | 100; 1e2; 100.0; -0.0     | '100'; 101; false
             true, null                              | true; null                | 'true'; 'null'; false

@@ -85,7 +85,7 @@ class ClaimServiceTest {
                 if (partition.ref().partitionId() == brokenPartition) {
                     if (losesReply && call instanceof ClaimCall.Fill) {
                         losesReply = false;
-                        var unused = local.call(partition, groupId, call, deadline);
+                        var _ = local.call(partition, groupId, call, deadline);
                     }
                     throw new KeptlogException(brokenBy, "nobody owns it");
                 }
@@ -266,10 +266,11 @@ class ClaimServiceTest {
     void theWorkersOfADeletedGroupAreTold() {
         List<CompletableFuture<Claimed>> workers = waiting(20, null);
         fixture.catalogStore.change(state -> new CatalogChange.GroupDeleted(0, 0, 0));
-        assertThat(workers).allSatisfy(worker -> assertThat(worker)
-                .failsWithin(LONG)
-                .withThrowableOfType(ExecutionException.class)
-                .withMessageContaining("Consumer group 0 not found"));
+        assertThat(workers)
+                .allSatisfy(worker -> assertThat(worker)
+                        .failsWithin(LONG)
+                        .withThrowableOfType(ExecutionException.class)
+                        .withMessageContaining("Consumer group 0 not found"));
     }
 
     @Test

@@ -117,7 +117,7 @@ class JobIdSearchTest {
     void aTaskThatWasJustSentComesBeforeTheLastMinutesOfAnotherPartition() {
         server.produce(Collections.nCopies(100, WANTED).toArray(String[]::new));
         server.passes(Duration.ofSeconds(5));
-        var unused = server.log(1).append(ServiceFixture.batch(WANTED), Deadline.in(ServiceFixture.TIMEOUT));
+        var _ = server.log(1).append(ServiceFixture.batch(WANTED), Deadline.in(ServiceFixture.TIMEOUT));
 
         assertThat(page(null).jobs().getFirst().partition().ref().partitionId()).isEqualTo(1);
     }

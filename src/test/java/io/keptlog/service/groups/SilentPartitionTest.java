@@ -112,7 +112,7 @@ class SilentPartitionTest {
             batch.begin();
             batch.payload(new byte[1], 0, 1);
             batch.end(id.getMostSignificantBits(), id.getLeastSignificantBits(), 0);
-            var unused = server.log(partition).append(batch.build(), Deadline.in(PATIENCE));
+            var _ = server.log(partition).append(batch.build(), Deadline.in(PATIENCE));
         }
         return new MessageSearch(id, null, null);
     }

@@ -304,8 +304,10 @@ class IdentityServiceTest {
         published = TestTokens.jwks(SECOND);
         now = now.plus(KeyCache.ON_DEMAND_EVERY);
 
-        Await.until("the new key counts", Duration.ofSeconds(30), () -> !usersOf(next)
-                .isEmpty());
+        Await.until(
+                "the new key counts",
+                Duration.ofSeconds(30),
+                () -> !usersOf(next).isEmpty());
         refused(old, "No key");
     }
 

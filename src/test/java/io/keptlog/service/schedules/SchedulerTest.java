@@ -289,10 +289,7 @@ class SchedulerTest {
 
     /** A release with older zone rules has made the first job. By the present rules, both zones have the offset 0. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             Africa/Casablanca | 0 12 * * *    | 2026-11-30T12:00+01:00 | 2026-12-01T12:00:00Z | 0
             Africa/Abidjan    | 0 12 * * *    | 2026-11-30T12:00+01:00 | 2026-12-01T12:00:00Z | 0
             Africa/Abidjan    | 0 11-13 * * * | 2026-11-30T12:00+01:00 | 2026-11-30T13:00:00Z | 0

@@ -28,10 +28,7 @@ class TimetableTest {
 
     /** January 1, 2027 is a Friday. Berlin's clocks change on March 28 and October 31. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
             0 6 * * mon-FRI  | UTC           | 2027-01-01T06:00Z | 2027-01-04T06:00Z 2027-01-05T06:00Z
             0 0 13 * 5       | UTC           | 2027-01-02T00:00Z | 2027-01-08T00:00Z 2027-01-13T00:00Z 2027-01-15T00:00Z
             0 0 */2 * 5      | UTC           | 2027-01-02T00:00Z | 2027-01-15T00:00Z 2027-01-29T00:00Z

@@ -36,7 +36,7 @@ class CarrierSafeFilesTest {
             file.write(MemorySegment.ofArray(new byte[] {'o', 'k'}), 0);
             try {
                 for (int i = 0; i < WRITES; i++) {
-                    var unused = threads.submit(() -> DiskCalls.create(() -> {
+                    var _ = threads.submit(() -> DiskCalls.create(() -> {
                         onPlatformThreads.addAndGet(Thread.currentThread().isVirtual() ? 0 : 1);
                         thaw.acquireUninterruptibly();
                         return true;

@@ -169,8 +169,9 @@ class LargeJournalTest {
                                 append(log, Deadline.inMillis(200));
                             }
                         })
-                        .isInstanceOfSatisfying(KeptlogException.class, e -> assertThat(e.code())
-                                .isEqualTo(ErrorCode.TRANSIENT_NOT_ACCEPTED));
+                        .isInstanceOfSatisfying(
+                                KeptlogException.class,
+                                e -> assertThat(e.code()).isEqualTo(ErrorCode.TRANSIENT_NOT_ACCEPTED));
                 offsets.store(PARTITION, ConsumerKey.DEFAULT, 7);
 
                 var waiting = new FutureTask<>(() -> appendMany(log, 1));

@@ -62,7 +62,7 @@ class RetriesAfterAWrongClockTest {
     }
 
     private static void append(PartitionLog log, MessageBatch batch) {
-        var unused = log.append(batch, Deadline.inMillis(60_000));
+        var _ = log.append(batch, Deadline.inMillis(60_000));
     }
 
     private StoreNode start() {

@@ -156,7 +156,7 @@ class IdempotencyKeysTest {
     void aPartitionThatWasOnlyLookedIntoDoesNotShortenTheReach() {
         var memory = new KeyMemory(1 << 20, NEVER_BEHIND);
         add(opened(memory), 0, 0, 0);
-        var unused = opened(memory).decide(key(1), true, START_MILLIS * 1_000);
+        var _ = opened(memory).decide(key(1), true, START_MILLIS * 1_000);
         assertThat(memory.shortestReachMillis(START_MILLIS)).hasValue(WINDOW_SECONDS * 1_000L);
     }
 

@@ -198,7 +198,7 @@ class CompressedFilesTest {
         try (DataDirectory held = DataDirectory.open(machine, DATA, clock);
                 FileRecoveryReports reports = FileRecoveryReports.open(held, journals)) {
             var clean = CleanShutdownFile.read(machine, DATA).end(spec.ref(), spec.incarnation());
-            var unused = new Repairer(machine, held.root(), reports, clock)
+            var _ = new Repairer(machine, held.root(), reports, clock)
                     .apply(RepairPlanner.plan(machine, DATA, spec, clean, RepairPlan.Mode.KEEP_BEYOND));
         }
 

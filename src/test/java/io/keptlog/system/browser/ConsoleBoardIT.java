@@ -67,8 +67,7 @@ class ConsoleBoardIT extends ConsoleFixture {
         logIn();
         browser.page(boardOf(group));
         // A real count stops only after 10 s.
-        browser.run(
-                """
+        browser.run("""
                 const real = window.fetch;
                 window.fetch = async (url, options) => {
                   const reply = await real(url, options);
@@ -148,8 +147,7 @@ class ConsoleBoardIT extends ConsoleFixture {
         sendLines(topic, "", "needle", 1);
         logIn();
         // The request for the oldest messages gets no answer, so the search keeps running.
-        browser.run(
-                """
+        browser.run("""
                 const real = window.fetch;
                 window.fetch = (url, options) => String(url).includes('&value=0&') ? new Promise(() => {}) : real(url, options);
                 """);

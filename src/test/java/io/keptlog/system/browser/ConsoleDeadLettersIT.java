@@ -87,9 +87,12 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.button("Unsubscribe");
         browser.find("dialog input").sendKeys("mails");
         browser.button("dialog", "Unsubscribe");
-        Await.until("the subscription ends", Duration.ofSeconds(30), () -> client.get(stream + "/sns-topics/news")
-                .at("/subscriptions")
-                .isEmpty());
+        Await.until(
+                "the subscription ends",
+                Duration.ofSeconds(30),
+                () -> client.get(stream + "/sns-topics/news")
+                        .at("/subscriptions")
+                        .isEmpty());
     }
 
     private void publishes(String stream) {
@@ -101,8 +104,7 @@ class ConsoleDeadLettersIT extends ConsoleFixture {
         browser.type("subject", "Paid" + Keys.ENTER);
         browser.awaitText(".publish-result .pill", "matches");
         client.get(stream + "/sns-topics/news").has("/published", 0);
-        browser.run(
-                """
+        browser.run("""
                 const real = window.fetch;
                 window.keys = [];
                 window.fetch = (url, options) => String(url).endsWith('/publish') && window.keys.push(options.headers['Idempotency-Key']) === 1 ? Promise.reject(new TypeError()) : real(url, options);

@@ -23,8 +23,7 @@ class ConsoleEditsIT extends ConsoleFixture {
 
     /** Makes a write of somebody else arrive just before the console's next PUT, after the console has read. */
     private static void justBeforeTheWrite(String path, String body) {
-        browser.run(
-                """
+        browser.run("""
                 const [path, body, authorization] = arguments, real = window.fetch;
                 window.fetch = async (url, options) => {
                   if (options.method === 'PUT') {
@@ -33,10 +32,7 @@ class ConsoleEditsIT extends ConsoleFixture {
                   }
                   return real(url, options);
                 };
-                """,
-                path,
-                Client.json(body),
-                Client.basic(Client.USERNAME, Client.PASSWORD));
+                """, path, Client.json(body), Client.basic(Client.USERNAME, Client.PASSWORD));
     }
 
     private static void tickABoxAndFindOnlyThat(String user) {

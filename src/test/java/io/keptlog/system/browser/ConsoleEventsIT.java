@@ -20,14 +20,12 @@ class ConsoleEventsIT extends ConsoleFixture {
     @Test
     void eventsAreShownSearchedDownloadedAndCopiedWithAllThatTheyHave() {
         String topic = topicWith("events", 0);
-        String events = Client.json(
-                """
+        String events = Client.json("""
                 {'events': [
                   {'key': '<b>c4</b>', 'content_type': 'application/json', 'text': '{\\n  \\'n\\': 9007199254740993}\\r\\n',
                    'headers': {'long': '%s', 'empty': ''}},
                   {'key': {'base64': '/wA='}, 'content_type': 'image/png', 'base64': 'iVBORw==', 'id': '340282366920938463463374607431768211455'},
-                  {'text': ''}]}""",
-                LONG_VALUE);
+                  {'text': ''}]}""", LONG_VALUE);
         client.send("POST", topic + "/events?partition_id=0", events, "Content-Type", ENVELOPE)
                 .expect(201);
         logIn();

@@ -40,8 +40,9 @@ class ConsoleEveryButtonIT extends ConsoleFixture {
                 dynamicTest("users", this::users),
                 dynamicTest("tokens and access keys", this::tokensAndAccessKeys),
                 dynamicTest("recovery reports", this::recoveryReports),
-                dynamicTest("no write is left out", () -> assertThat(calls.notReached())
-                        .isEmpty()));
+                dynamicTest(
+                        "no write is left out",
+                        () -> assertThat(calls.notReached()).isEmpty()));
     }
 
     private void logins() {
@@ -299,8 +300,7 @@ class ConsoleEveryButtonIT extends ConsoleFixture {
      * is lost on its way.
      */
     private void recoveryReports() {
-        browser.run(
-                """
+        browser.run("""
                 const real = window.fetch;
                 window.fetch = async (url, options) => url.pathname !== '/recovery' ? real(url, options)
                     : Response.json((await (await real(url, options)).json()).map((report) => ({...report, open: true, restore: window.restore})));

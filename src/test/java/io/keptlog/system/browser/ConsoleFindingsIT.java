@@ -77,12 +77,10 @@ class ConsoleFindingsIT extends ConsoleFixture {
     }
 
     private static void answerWith(List<ObjectNode> findings) {
-        browser.run(
-                """
+        browser.run("""
                 const [real, body] = [window.fetch, arguments[0]];
                 window.fetch = async (url, options) => /attention$/.test(url) ? new Response(body) : real(url, options);
-                """,
-                JSON.writeValueAsString(Map.of("findings", findings)));
+                """, JSON.writeValueAsString(Map.of("findings", findings)));
         browser.page("/streams");
         browser.page("/");
         browser.awaitTrue("return document.querySelectorAll('.findings li').length === " + findings.size());

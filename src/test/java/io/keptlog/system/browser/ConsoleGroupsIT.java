@@ -153,8 +153,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
     @Test
     void aSearchThatHasNotSeenEverythingNeverSaysNotFound() {
         logIn();
-        browser.run(
-                """
+        browser.run("""
                 const real = window.fetch;
                 window.page = {jobs: [], complete: false, cursor: 'more', searched_back_to: '2026-01-02T03:04:05Z'};
                 window.fetch = (url, options) => String(url).includes('/jobs?id=') ? Promise.resolve(Response.json(window.page)) : real(url, options);
@@ -174,8 +173,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
         WorkGroup group = WorkGroup.create(client, topic, "'backoff': '10ms'").fill("key");
         String id = client.get(group.path() + "/jobs?state=ready").text("/jobs/0/message_id");
         logIn();
-        browser.run(
-                """
+        browser.run("""
                 const [real, id] = [window.fetch, arguments[0]];
                 window.fetch = (url, options) => {
                   if (String(url).endsWith('/streams')) {
@@ -183,8 +181,7 @@ class ConsoleGroupsIT extends ConsoleFixture {
                   }
                   return String(url).includes('/silent/') ? new Promise((_, reject) => options.signal.addEventListener('abort', reject)) : real(url, options);
                 };
-                """,
-                topic.split("/")[2]);
+                """, topic.split("/")[2]);
         search(id);
         browser.find(".job-way .pill", "ready");
         browser.find(".search-status button", "Search further back");

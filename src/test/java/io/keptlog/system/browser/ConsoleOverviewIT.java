@@ -22,8 +22,7 @@ class ConsoleOverviewIT extends ConsoleFixture {
         String topic = topicWith("failing-over", 0);
         WorkGroup.create(client, topic, "");
         logIn();
-        browser.run(
-                """
+        browser.run("""
                 const real = window.fetch;
                 window.isFailingOver = true;
                 window.fetch = async (url, options) => {

@@ -85,14 +85,12 @@ class ConsoleRepeatsIT extends ConsoleFixture {
     @Test
     void aButtonThatIsReplacedWhileItIsBusyOpensOneDialog() {
         openSchedule();
-        browser.await(
-                """
+        browser.await("""
                 const {schedulesTable} = await import('./assets/schedule-table.js');
                 const {get} = await import('./assets/api.js');
                 const rows = (await get(`${arguments[0]}/schedules`)).map((one) => ({...one, topic: arguments[0]}));
                 document.querySelector('main').append(schedulesTable(rows, async () => {}));
-                """,
-                topic);
+                """, topic);
         assertThat(browser.all("button[aria-label='Edit: yearly']")).hasSize(2);
 
         browser.run("document.querySelectorAll(`button[aria-label='Edit: yearly']`).forEach((one) => one.click())");

@@ -8,8 +8,7 @@ import org.junit.jupiter.api.Test;
 /** Whoever works stays logged in, whatever overtakes the renewal of the token. */
 class ConsoleSessionIT extends ConsoleFixture {
     /** {@code holdBack(pattern, 'request' or 'reply')} stops the next such request at that point, and returns what lets it go on. */
-    private static final String TOOLS =
-            """
+    private static final String TOOLS = """
             const api = await import('./assets/api.js');
             const session = await import('./assets/session.js');
             const dueForRenewal = () => { session.current().expiry = Date.now() / 1000 + 60; };
@@ -38,9 +37,7 @@ class ConsoleSessionIT extends ConsoleFixture {
 
     @Test
     void requestsBeforeAndDuringARenewalSucceed() {
-        assertThat(
-                        loggedIn(
-                                """
+        assertThat(loggedIn("""
                 dueForRenewal();
                 const slow = holdBack(/streams/, 'request');
                 const before = api.get('/streams');
@@ -54,15 +51,13 @@ class ConsoleSessionIT extends ConsoleFixture {
                 answer();
                 await Promise.all([before, during, renewal]);
                 return session.current().token !== old;
-                """))
-                .isEqualTo(true);
+                """)).isEqualTo(true);
         client.get("/streams/during-a-renewal").expect(200);
     }
 
     @Test
     void aLogoutDuringARenewalRevokesTheNewToken() {
-        Object renewed = loggedIn(
-                """
+        Object renewed = loggedIn("""
                 const own = session.current();
                 dueForRenewal();
                 const revoked = holdBack(/refresh-token/, 'reply');
@@ -80,8 +75,7 @@ class ConsoleSessionIT extends ConsoleFixture {
 
     @Test
     void aLateRefusalOfAnEarlierSessionAndAWrongPasswordEndNothing() {
-        assertThat(loggedIn(
-                        """
+        assertThat(loggedIn("""
                 const slow = holdBack(/streams/, 'request');
                 const late = api.get('/streams').catch((e) => e.status);
                 const goOn = await slow;
@@ -92,24 +86,19 @@ class ConsoleSessionIT extends ConsoleFixture {
                 const {id} = await api.get('/users/me');
                 const wrong = await api.put(`/users/${id}/password`, {current_password: 'a typo', new_password: 'another'}).catch((e) => e.code);
                 return `${status} ${wrong} ${session.current() !== null}`;
-                """
-                                .formatted(client.newUser("{'global': {}}"))))
-                .isEqualTo("401 invalid_credentials true");
+                """.formatted(client.newUser("{'global': {}}")))).isEqualTo("401 invalid_credentials true");
     }
 
     @Test
     void aDuplicatedTabGetsTheRenewedToken() {
-        assertThat(
-                        loggedIn(
-                                """
+        assertThat(loggedIn("""
                 const duplicate = await import('./assets/session.js?as-in-another-tab');
                 const heard = new Promise((resolve) => { new BroadcastChannel(session.current().channel).onmessage = resolve; });
                 dueForRenewal();
                 await api.renew();
                 await heard;
                 return duplicate.current().token !== old && duplicate.current().token === session.current().token;
-                """))
-                .isEqualTo(true);
+                """)).isEqualTo(true);
     }
 
     @Test

@@ -134,8 +134,7 @@ class ConsoleStepsIT extends ConsoleFixture {
         group.fill("ada");
         browser.page(topic + "/settings");
         browser.button("Purge messages");
-        browser.run(
-                """
+        browser.run("""
                 const real = window.fetch;
                 window.fetch = async (url, options) => {
                   if (options.method === 'DELETE') {

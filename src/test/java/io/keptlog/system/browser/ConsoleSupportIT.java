@@ -200,8 +200,7 @@ class ConsoleSupportIT extends ConsoleFixture {
     @Test
     void sendingAgainKeepsEveryByteButNotTheDeduplicationId() {
         WorkGroup group = WorkGroup.create(client, client.newTopic(1), "'order': 'none', 'lease': '1h'");
-        String events =
-                """
+        String events = """
                 {"events": [
                   {"key": {"base64": "/wA="}, "base64": "AP8NCg==",
                    "headers": {"raw": {"base64": "/w=="}, "empty": "", "keptlog-sqs-type-raw": "Binary",

@@ -52,9 +52,12 @@ class LivePageIT {
                 .group(1);
         HttpServer site = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         serve(site, "/", "text/html", () -> page);
-        serve(site, "/link", Client.JSON, () -> root.post(
-                        TOPIC + "/read-links", "{'expiry': '%s'}", links.getAndIncrement() == 0 ? "3s" : "1h")
-                .text());
+        serve(
+                site,
+                "/link",
+                Client.JSON,
+                () -> root.post(TOPIC + "/read-links", "{'expiry': '%s'}", links.getAndIncrement() == 0 ? "3s" : "1h")
+                        .text());
         site.start();
         var logs = new StringBuilder();
         try (Browser browser = Browser.open(site.getAddress().getPort())) {

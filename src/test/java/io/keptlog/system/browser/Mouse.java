@@ -9,14 +9,12 @@ import org.openqa.selenium.WebElement;
 record Mouse(Browser browser, Number x, Number y) {
     /** Scrolls to the element, and removes the notices that could cover it. */
     static Mouse over(Browser browser, WebElement element) {
-        var point = (List<?>) browser.run(
-                """
+        var point = (List<?>) browser.run("""
                 document.querySelectorAll('.notice').forEach((notice) => notice.remove());
                 arguments[0].scrollIntoView({block: 'center', behavior: 'instant'});
                 const {x, y, width, height} = arguments[0].getBoundingClientRect();
                 return [x + width / 2, y + height / 2];
-                """,
-                element);
+                """, element);
         return new Mouse(browser, (Number) point.get(0), (Number) point.get(1));
     }
 

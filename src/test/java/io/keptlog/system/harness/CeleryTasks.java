@@ -16,11 +16,9 @@ public final class CeleryTasks {
     }
 
     public static String body(String task, String id, int number) {
-        String json =
-                """
+        String json = """
                 {"body": "W1tdXQ==", "content-type": "application/json",
-                 "headers": {"task": "%s", "id": "%s", "argsrepr": "(%d,)", "kwargsrepr": "{'currency': 'EUR'}"}}"""
-                        .formatted(task, id, number);
+                 "headers": {"task": "%s", "id": "%s", "argsrepr": "(%d,)", "kwargsrepr": "{'currency': 'EUR'}"}}""".formatted(task, id, number);
         return Base64.getEncoder().encodeToString(json.getBytes(UTF_8));
     }
 

@@ -18,10 +18,11 @@ class FailureLogsTest {
 
         Throwable failure = new FailureLogs().addTo(new AssertionError());
 
-        assertThat(failure.getSuppressed()).anySatisfy(shown -> assertThat(shown.getMessage())
-                .contains(log.toString())
-                .endsWith("more\nlast\n")
-                .doesNotContain("first\n"));
+        assertThat(failure.getSuppressed())
+                .anySatisfy(shown -> assertThat(shown.getMessage())
+                        .contains(log.toString())
+                        .endsWith("more\nlast\n")
+                        .doesNotContain("first\n"));
     }
 
     @Test

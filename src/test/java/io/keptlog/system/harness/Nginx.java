@@ -15,8 +15,7 @@ import java.util.regex.Pattern;
 public final class Nginx implements AutoCloseable {
     private static final Path PROGRAM = Path.of("/usr/sbin/nginx");
     /** One process, which can be killed, and nothing outside of its directory. */
-    private static final String AROUND =
-            """
+    private static final String AROUND = """
             daemon off;
             master_process off;
             pid nginx.pid;

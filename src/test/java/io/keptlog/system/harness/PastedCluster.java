@@ -23,8 +23,7 @@ import org.junit.jupiter.api.function.Executable;
 /** Runs a document's commands that start three nodes, with the tar.gz and on free ports. Where they say {@code pause}, they wait for the test. */
 public final class PastedCluster {
     private static final Pattern PORT = Pattern.compile("\\b(300[0-3]|31[012]0)\\b");
-    private static final String PAUSE =
-            """
+    private static final String PAUSE = """
             set -eu -o pipefail
             pause() { touch paused; while [ -f paused ]; do [ ! -f abort ]; sleep 0.1; done; }
             sleep() { [ ! -f abort ] || exit 1; command sleep "$@"; }

@@ -14,15 +14,13 @@ class PastedCommandsTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 3})
     void aJobThatStopsSlowlyHasEndedWithTheScript(int exitCode, @TempDir Path directory) throws IOException {
-        String script =
-                """
+        String script = """
                 set -eu
                 mkfifo started
                 (trap 'sleep 0.3; touch stopped; exit' TERM; echo > started; for _ in {1..600}; do sleep 0.1; done) &
                 read -r < started
                 exit %d
-                """
-                        .formatted(exitCode);
+                """.formatted(exitCode);
 
         Shell.Outcome outcome = PastedCommands.run(script, directory, 0, Map.of());
 

@@ -92,11 +92,13 @@ public record SnsClient(SqsClient sqs, List<String> headers) {
         var bodies = new ArrayList<String>();
         for (Reply some = sqs.receive(queue, ""); !some.at("/Messages").isEmpty(); some = sqs.receive(queue, "")) {
             bodies.addAll(SqsClient.bodies(some));
-            some.at("/Messages").forEach(one -> sqs.on(
-                            queue,
-                            "DeleteMessage",
-                            "'ReceiptHandle': '" + one.path("ReceiptHandle").asString() + "'")
-                    .expect(200));
+            some.at("/Messages")
+                    .forEach(one -> sqs.on(
+                                    queue,
+                                    "DeleteMessage",
+                                    "'ReceiptHandle': '"
+                                            + one.path("ReceiptHandle").asString() + "'")
+                            .expect(200));
         }
         return bodies;
     }

@@ -47,7 +47,7 @@ public final class Admin {
 
     /** Returns if a server answers and accepts the client's credentials. It does not retry, so it suits a health check. */
     public void ping() {
-        var unused = withoutRetries().call(isRetry -> context.send(request("GET", "/users/me")));
+        var _ = withoutRetries().call(isRetry -> context.send(request("GET", "/users/me")));
     }
 
     /** The names of all streams. */
@@ -62,7 +62,7 @@ public final class Admin {
 
     /** Creates a stream unless it exists. One that exists keeps its options. */
     public void createStream(String stream, Map<String, String> options) {
-        var unused = create(ClientContext.streamPath(stream), "/streams", stream, Map.of("options", options));
+        var _ = create(ClientContext.streamPath(stream), "/streams", stream, Map.of("options", options));
     }
 
     /** Deletes a stream with all its topics. */
@@ -111,7 +111,7 @@ public final class Admin {
         Request request = request(
                 "POST", ClientContext.topicPath(stream, topic) + "/partitions", Map.of("partitions_count", count));
         Retry.Policy inTime = retries.get();
-        var unused = ClientContext.call(
+        var _ = ClientContext.call(
                 (failure, first) -> ClientContext.changedNothing(failure) && inTime.again(failure, first),
                 isRetry -> context.send(request));
     }
@@ -421,7 +421,7 @@ public final class Admin {
 
     static void createIfAbsent(ClientContext context, Request create) throws IOException, InterruptedException {
         try {
-            var unused = context.send(create);
+            var _ = context.send(create);
         } catch (ServerRefused e) {
             if (!e.code().endsWith("_already_exists")) {
                 throw e;
@@ -430,11 +430,11 @@ public final class Admin {
     }
 
     private void update(String path, Map<String, String> options) {
-        var unused = call(isRetry -> context.send(request("PUT", path, Map.of("options", options))));
+        var _ = call(isRetry -> context.send(request("PUT", path, Map.of("options", options))));
     }
 
     private void delete(String path) {
-        var unused = unlessMissing(request("DELETE", path));
+        var _ = unlessMissing(request("DELETE", path));
     }
 
     /** The options of a reply, each as a plain value or as an object with its value. */

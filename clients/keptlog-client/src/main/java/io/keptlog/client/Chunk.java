@@ -102,13 +102,12 @@ final class Chunk extends Run {
         long startNanos = System.nanoTime();
         wasStopped = false;
         Outcome outcome = deliver(job);
-        String how =
-                switch (outcome.kind()) {
-                    case DONE -> "done";
-                    case RETURN, UNSTARTED -> "put_off";
-                    case REJECT -> "dead";
-                    case RETRY, UNREPORTED -> job.tries.isLast() ? "dead" : "failed";
-                };
+        String how = switch (outcome.kind()) {
+            case DONE -> "done";
+            case RETURN, UNSTARTED -> "put_off";
+            case REJECT -> "dead";
+            case RETRY, UNREPORTED -> job.tries.isLast() ? "dead" : "failed";
+        };
         ClientContext.LOG.log(
                 Level.INFO,
                 "A try has ended: queue=" + worker.loggedQueue() + " " + fields(job) + " delivery=" + job.tries.count()

@@ -129,7 +129,7 @@ final class ClaimFetcher {
             long startNanos;
             do {
                 startNanos = System.nanoTime();
-                var unused = context.sendToOwner(
+                var _ = context.sendToOwner(
                         request("/claims", IDLE_WAIT, "&wait_only=true", Map.of()),
                         owners.serverOf(onlyPartition),
                         IDLE_WAIT);

@@ -215,8 +215,10 @@ final class ClientContext {
         List<Resource> workers = resources.stream().filter(Resource::isWorker).toList();
         workers.forEach(worker -> worker.stop().run());
         workers.forEach(worker -> worker.close().run());
-        resources.stream().filter(resource -> !resource.isWorker()).toList().forEach(resource -> resource.close()
-                .run());
+        resources.stream()
+                .filter(resource -> !resource.isWorker())
+                .toList()
+                .forEach(resource -> resource.close().run());
         closed = true;
         background.shutdownNow();
         transport.close();

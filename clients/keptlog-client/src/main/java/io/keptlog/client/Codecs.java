@@ -26,7 +26,7 @@ final class Codecs {
 
     private static boolean isPresent(String name) {
         try {
-            var unused = Class.forName(name, false, Codecs.class.getClassLoader());
+            var _ = Class.forName(name, false, Codecs.class.getClassLoader());
             return true;
         } catch (ClassNotFoundException | LinkageError absent) {
             return false;

@@ -25,7 +25,10 @@ public final class Event {
     private @Nullable RunningJob job;
 
     record Attributes(
-            byte @Nullable [] key, @Nullable String contentType, List<Header> headers, @Nullable Instant deliverAt) {
+            byte @Nullable [] key,
+            @Nullable String contentType,
+            List<Header> headers,
+            @Nullable Instant deliverAt) {
         static final Attributes NONE = new Attributes(null, null, List.of(), null);
     }
 

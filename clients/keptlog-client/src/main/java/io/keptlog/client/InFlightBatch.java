@@ -57,7 +57,11 @@ final class InFlightBatch {
      * @param failure null if there is a confirmation; an IOException unless the client itself has failed
      * @param sendAgain whether the failure says nothing about this batch, which needs no back-off
      */
-    record Result(Attempt attempt, JsonNode confirmation, @Nullable Throwable failure, boolean sendAgain) {
+    record Result(
+            Attempt attempt,
+            JsonNode confirmation,
+            @Nullable Throwable failure,
+            boolean sendAgain) {
         boolean changedNothing() {
             return failure instanceof IOException known && ClientContext.changedNothing(known);
         }

@@ -60,7 +60,7 @@ public final class JobBatch {
         SortedMap<Integer, JobReport> found = new TreeMap<>();
         while (found.size() < total) {
             // A repeat after an error asks only for the jobs that still have no answer.
-            boolean unused = requests.client.call(isRetry -> lookUpMissing(found));
+            boolean _ = requests.client.call(isRetry -> lookUpMissing(found));
         }
         return List.copyOf(found.values());
     }

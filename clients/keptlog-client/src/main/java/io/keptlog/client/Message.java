@@ -24,7 +24,10 @@ public final class Message {
 
     /** Where, when and how often the message is to arrive. An event that is sent on does not inherit these. */
     record Sending(
-            OptionalInt partition, @Nullable Instant deliverAt, @Nullable String idempotencyKey, JobOptions job) {
+            OptionalInt partition,
+            @Nullable Instant deliverAt,
+            @Nullable String idempotencyKey,
+            JobOptions job) {
         static final Sending PLAIN = new Sending(OptionalInt.empty(), null, null, JobOptions.NONE);
     }
 

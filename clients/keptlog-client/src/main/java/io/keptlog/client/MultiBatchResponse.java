@@ -42,7 +42,7 @@ final class MultiBatchResponse {
     }
 
     void readAll(Answer answer) {
-        var unused = readLines(answer.body(), answer.body().length);
+        var _ = readLines(answer.body(), answer.body().length);
         completeRest(attempt -> attempt.confirmed(Answer.NOTHING));
     }
 

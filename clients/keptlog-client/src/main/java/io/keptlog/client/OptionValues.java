@@ -81,14 +81,13 @@ final class OptionValues {
     /** Returns the same text for all spellings of a value. */
     private static String meaning(String option, String written) {
         String text = written.strip().toLowerCase(Locale.ROOT);
-        Optional<String> meaning =
-                switch (option) {
-                    case "message_expiry" -> limit(text, limited -> duration(limited, 1));
-                    case "idempotency_window" -> duration(text, SECOND);
-                    case "max_topic_size" -> limit(text, OptionValues::size);
-                    case "segment_size", "size_of_messages_required_to_save" -> size(text);
-                    default -> flag(text).or(() -> number(text).map(OptionValues::whole));
-                };
+        Optional<String> meaning = switch (option) {
+            case "message_expiry" -> limit(text, limited -> duration(limited, 1));
+            case "idempotency_window" -> duration(text, SECOND);
+            case "max_topic_size" -> limit(text, OptionValues::size);
+            case "segment_size", "size_of_messages_required_to_save" -> size(text);
+            default -> flag(text).or(() -> number(text).map(OptionValues::whole));
+        };
         return meaning.orElse(text);
     }
 

@@ -41,7 +41,8 @@ final class PasswordLogin implements Authenticator {
     private record WrongPassword(String password, int tries, long triedNanos, Answer refusal) {}
 
     /** @param refusal the response to a login that failed */
-    private record Session(String header, long renewNanos, @Nullable Answer refusal) {}
+    private record Session(
+            String header, long renewNanos, @Nullable Answer refusal) {}
 
     PasswordLogin(String username, Supplier<String> password) {
         this.username = username;

@@ -140,7 +140,7 @@ final class ProduceRequests {
     Call asCall(List<Attempt> attempts) {
         var call = new Batches(attempts, () -> {});
         try {
-            var unused = call.build();
+            var _ = call.build();
             return call;
         } catch (IOException | RuntimeException | Error e) {
             call.failed(e);

@@ -211,7 +211,7 @@ public final class Producer implements AutoCloseable {
         Duration limit = Require.notNegative(timeout, "timeout");
         closed = true;
         try {
-            var unused = awaitResults(threads.isCurrent() ? Duration.ZERO : limit);
+            var _ = awaitResults(threads.isCurrent() ? Duration.ZERO : limit);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {

@@ -13,7 +13,12 @@ public final class Receipt {
     private final long idLow;
 
     /** All messages of one request share this part of a receipt. The server tells the id only for a batch of one message. */
-    record Batch(int partition, Durability durability, String storedIn, int copies, @Nullable UUID messageId) {
+    record Batch(
+            int partition,
+            Durability durability,
+            String storedIn,
+            int copies,
+            @Nullable UUID messageId) {
         /** @param partition stands in for a missing member */
         static Batch of(JsonNode confirmation, int partition, @Nullable UUID messageId) {
             return new Batch(

@@ -177,7 +177,7 @@ abstract class Run {
             worker.givenUp().decrementAndGet();
         }
         var left = new Left(state, own.stop != null && own.stop.isMissed() && !own.first.hasShownStop());
-        var unused = Thread.interrupted();
+        var _ = Thread.interrupted();
         return left;
     }
 

@@ -97,12 +97,11 @@ final class SendQueue {
 
     private Wakeup takeWakeup() {
         Wakeup condition = wanted;
-        boolean holds =
-                switch (condition) {
-                    case NONE -> false;
-                    case ANY_MESSAGE -> !inFlight.isEmpty() || !unsent.isEmpty();
-                    case FULL_BATCH -> hasFollower(fullBatchBytes);
-                };
+        boolean holds = switch (condition) {
+            case NONE -> false;
+            case ANY_MESSAGE -> !inFlight.isEmpty() || !unsent.isEmpty();
+            case FULL_BATCH -> hasFollower(fullBatchBytes);
+        };
         if (!holds) {
             return Wakeup.NONE;
         }

@@ -79,7 +79,7 @@ final class SharedRequests {
                     }
                 });
         byte[] body = client.sendToOwner(request, owner, WAIT).body();
-        var unused = response.read(body, body.length);
+        var _ = response.read(body, body.length);
         if (!response.isComplete()) {
             throw new IOException("The reply does not answer all calls. Is this the address of a Keptlog server?");
         }

@@ -185,7 +185,7 @@ final class WorkRequests {
         Predicate<IOException> mayPass =
                 e -> !(hasDetail && mayRefuseBody(e)) && worker.notifier().retriesResult(e);
         try {
-            var unused = Retry.runWhile(Retry.within(REPEAT_MAX, mayPass), isRetry -> report(jobs));
+            var _ = Retry.runWhile(Retry.within(REPEAT_MAX, mayPass), isRetry -> report(jobs));
         } catch (IOException e) {
             if (hasDetail && mayRefuseBody(e)) {
                 jobs.forEach(job -> job.end(job.outcome().withoutDetail()));
@@ -304,7 +304,7 @@ final class WorkRequests {
         List<String> lost = unanswered();
         try {
             if (!lost.isEmpty()) {
-                var unused = group.client.send(request(Map.of("unanswered", lost), GIVING_BACK_MAX));
+                var _ = group.client.send(request(Map.of("unanswered", lost), GIVING_BACK_MAX));
                 forget(lost);
             }
         } catch (IOException e) {

@@ -125,7 +125,7 @@ public final class Worker implements AutoCloseable {
         context.closed(resource);
         KeptlogException failure = shared.notifier().failure();
         try {
-            var unused = failure == null ? termination.complete(null) : termination.completeExceptionally(failure);
+            var _ = failure == null ? termination.complete(null) : termination.completeExceptionally(failure);
         } finally {
             ended.countDown();
             // This wakes the thread of a drain.

@@ -155,7 +155,7 @@ final class WorkerCalls {
         try {
             long leftNanos = line.dueNanos - System.nanoTime();
             while (leftNanos > 0 && line.calls.size() < SharedRequests.CALLS_MAX) {
-                var unused = line.full.awaitNanos(leftNanos);
+                var _ = line.full.awaitNanos(leftNanos);
                 leftNanos = line.dueNanos - System.nanoTime();
             }
         } catch (InterruptedException closing) {

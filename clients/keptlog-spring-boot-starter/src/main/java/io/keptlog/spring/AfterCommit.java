@@ -109,7 +109,7 @@ final class AfterCommit<T> implements TransactionSynchronization {
 
     private void start(SendOrder.Slot slot) {
         try {
-            var unused = action.apply(slot).whenComplete((value, failure) -> {
+            var _ = action.apply(slot).whenComplete((value, failure) -> {
                 if (failure == null) {
                     result.complete(value);
                 } else {

@@ -96,7 +96,7 @@ final class BroadcastContainer extends ListenerContainer {
             } catch (KeptlogException e) {
                 if (!stop.isDone()) {
                     onFailure(e);
-                    var unused = awaitRetry(stop, RETRY_SECONDS);
+                    var _ = awaitRetry(stop, RETRY_SECONDS);
                 }
             }
         }
@@ -133,7 +133,7 @@ final class BroadcastContainer extends ListenerContainer {
                         LogText.escaped(failure));
             }
             // A handler that leaves its thread interrupted would fail every later poll.
-            var unused = Thread.interrupted();
+            var _ = Thread.interrupted();
         }
         isHandling = false;
     }

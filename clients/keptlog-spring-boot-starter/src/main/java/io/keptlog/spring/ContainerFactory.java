@@ -137,7 +137,7 @@ final class ContainerFactory {
             }
         };
         // Fails the start for a name that no topic can have.
-        var unused = client.newReader(first.stream(), first.topic());
+        var _ = client.newReader(first.stream(), first.topic());
         return new BroadcastContainer(
                 listeners,
                 router::find,

@@ -29,7 +29,8 @@ final class DeferredSends {
     private final KeptlogClientProperties.Producer settings;
     private volatile long waitingBytes;
 
-    private record Key(String stream, String topic, @Nullable String key) {}
+    private record Key(
+            String stream, String topic, @Nullable String key) {}
 
     DeferredSends(Producer producer, KeptlogClientProperties.Producer settings) {
         this.producer = producer;

@@ -59,7 +59,7 @@ final class HeaderParameter {
                 "The optional header " + name + " needs a defaultValue, or a type that can be null.");
         if (defaultValue != null) {
             try {
-                var unused = convert(defaultValue);
+                var _ = convert(defaultValue);
             } catch (RejectException e) {
                 throw new IllegalStateException("The defaultValue is wrong. " + e.getMessage(), e);
             }

@@ -72,7 +72,9 @@ record KeptlogClientProperties(
      * @param enabled Whether jobs commit with their transaction. Without the outbox, each job is sent at once.
      * @param createTable Whether to create the table keptlog_outbox if it is missing.
      */
-    record Outbox(@DefaultValue("true") boolean enabled, @DefaultValue("true") boolean createTable) {}
+    record Outbox(
+            @DefaultValue("true") boolean enabled,
+            @DefaultValue("true") boolean createTable) {}
 
     /**
      * TLS.

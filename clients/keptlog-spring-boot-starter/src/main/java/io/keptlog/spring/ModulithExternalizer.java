@@ -141,7 +141,7 @@ final class ModulithExternalizer {
         } catch (RuntimeException | Error e) {
             sent = CompletableFuture.failedFuture(e);
         }
-        var unused = record(id, sent, false, isSent -> {
+        var _ = record(id, sent, false, isSent -> {
             try {
                 if (registry != null && isSent) {
                     registry.markCompleted(event, LISTENER);
@@ -152,7 +152,7 @@ final class ModulithExternalizer {
                 letGo(event);
                 throw e;
             }
-            var unusedIsLast = leave(event);
+            var _ = leave(event);
         });
     }
 
@@ -290,7 +290,7 @@ final class ModulithExternalizer {
         } finally {
             isStopping = true;
             recording.shutdownNow();
-            var unused = order.close();
+            var _ = order.close();
             producer.close(Duration.ZERO);
         }
     }

@@ -44,7 +44,7 @@ final class ModulithListener extends TransactionalApplicationListenerMethodAdapt
         }
         if (AfterCommit.isInTransaction()) {
             ModulithExternalizer sender = externalizer.getObject();
-            var unused = AfterCommit.run(sender.order(), slot -> sender.externalize(slot, payloadOf(event)));
+            var _ = AfterCommit.run(sender.order(), slot -> sender.externalize(slot, payloadOf(event)));
         } else {
             processEvent(event);
         }
@@ -54,7 +54,7 @@ final class ModulithListener extends TransactionalApplicationListenerMethodAdapt
     @Override
     public void processEvent(ApplicationEvent event) {
         ModulithExternalizer sender = externalizer.getObject();
-        var unused = sender.order().withSlot(slot -> sender.externalize(slot, payloadOf(event)));
+        var _ = sender.order().withSlot(slot -> sender.externalize(slot, payloadOf(event)));
     }
 
     private static Object payloadOf(ApplicationEvent event) {

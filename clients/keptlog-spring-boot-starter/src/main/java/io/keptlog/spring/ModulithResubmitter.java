@@ -77,9 +77,8 @@ final class ModulithResubmitter implements SmartLifecycle {
         threads = started;
         var policy = new ResubmissionPolicy(interval);
         long millis = interval.toMillis();
-        var unusedCounts = started.scheduleWithFixedDelay(this::count, 0, millis, TimeUnit.MILLISECONDS);
-        var unusedRounds =
-                started.scheduleWithFixedDelay(() -> runRound(policy), millis / 10, millis, TimeUnit.MILLISECONDS);
+        var _ = started.scheduleWithFixedDelay(this::count, 0, millis, TimeUnit.MILLISECONDS);
+        var _ = started.scheduleWithFixedDelay(() -> runRound(policy), millis / 10, millis, TimeUnit.MILLISECONDS);
     }
 
     private void count() {
@@ -132,7 +131,7 @@ final class ModulithResubmitter implements SmartLifecycle {
                     return;
                 }
                 CompletableFuture<Void> done = externalizer.resubmit(row, isSent -> record(row, isSent));
-                var unused = done.whenComplete((nothing, failure) -> room.release());
+                var _ = done.whenComplete((nothing, failure) -> room.release());
             }
             if (page.size() < PAGE) {
                 return;
@@ -171,7 +170,7 @@ final class ModulithResubmitter implements SmartLifecycle {
         if (running != null) {
             running.shutdown();
             try {
-                var unused = running.awaitTermination(STOP_WAIT.toMillis(), TimeUnit.MILLISECONDS);
+                var _ = running.awaitTermination(STOP_WAIT.toMillis(), TimeUnit.MILLISECONDS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

@@ -46,7 +46,7 @@ final class Observations implements SendObserver {
                 .start();
         try {
             CompletableFuture<Receipt> receipt = send.apply(trace.isEmpty() ? message : withTrace(message, trace));
-            var unused = receipt.whenComplete(
+            var _ = receipt.whenComplete(
                     (stored, failure) -> (failure == null ? observation : observation.error(failure)).stop());
             return receipt;
         } catch (RuntimeException e) {

@@ -61,7 +61,7 @@ final class ParameterValidator {
         this.groups = groups;
         if (hasConstraints) {
             // Throws for a constraint that is declared wrongly.
-            var unused = validator.getConstraintsForClass(target.getClass());
+            var _ = validator.getConstraintsForClass(target.getClass());
         }
     }
 

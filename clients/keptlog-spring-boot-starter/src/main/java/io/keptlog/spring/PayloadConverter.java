@@ -83,7 +83,7 @@ final class PayloadConverter {
             return;
         }
         try {
-            var unused = json.readValue((isList(wanted) ? "[" : "") + UNFINISHED_OBJECT, wanted);
+            var _ = json.readValue((isList(wanted) ? "[" : "") + UNFINISHED_OBJECT, wanted);
         } catch (InvalidDefinitionException e) {
             throw new IllegalStateException(cannotConstruct(type, e), e);
         } catch (RuntimeException expected) {

@@ -105,10 +105,12 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
             throw e;
         }
         ended = CompletableFuture.allOf(workedQueues.stream()
-                .map(queue -> CompletableFuture.runAsync(() -> supervise(queue, signal), task -> Thread.ofPlatform()
-                        .daemon(false)
-                        .name("keptlog-tasks-" + queue)
-                        .start(task)))
+                .map(queue -> CompletableFuture.runAsync(
+                        () -> supervise(queue, signal),
+                        task -> Thread.ofPlatform()
+                                .daemon(false)
+                                .name("keptlog-tasks-" + queue)
+                                .start(task)))
                 .toArray(CompletableFuture<?>[]::new));
         stop = signal;
     }
@@ -161,7 +163,7 @@ final class TaskContainer implements KeptlogWorker, SmartInitializingSingleton, 
     /** Returns false after a timeout. Unlike a dependent future with a timeout, this leaves nothing behind in the future. */
     private static boolean awaitEnd(CompletableFuture<?> end) {
         try {
-            var unused = end.get(LIVENESS_SECONDS, TimeUnit.SECONDS);
+            var _ = end.get(LIVENESS_SECONDS, TimeUnit.SECONDS);
             return true;
         } catch (TimeoutException stillRunning) {
             return false;

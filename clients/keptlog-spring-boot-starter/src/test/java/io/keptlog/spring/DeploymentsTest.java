@@ -138,14 +138,16 @@ class DeploymentsTest extends WithTopic {
                 notify(all + ", \"payment\": {\"kind\": \"voucher\"}"),
                 notify(all + ", \"channel\": \"MAIL\", \"payment\": {\"kind\": \"card\"}, \"surplus\": 3"));
 
-        with(new Old()).run(context -> await().atMost(PATIENCE)
-                .until(() -> !seen.isEmpty() || !jobs(Job.State.DEAD).isEmpty()));
+        with(new Old())
+                .run(context -> await().atMost(PATIENCE)
+                        .until(() -> !seen.isEmpty() || !jobs(Job.State.DEAD).isEmpty()));
 
         assertThat(jobs(Job.State.DEAD)).isEmpty();
         assertThat(seen).containsExactly(new Notify(1, 2, true, Channel.MAIL, new Card()));
-        assertThat(jobs(Job.State.RETRYING)).hasSize(6).extracting(Job::reason).anyMatch(reason -> String.valueOf(
-                        reason)
-                .contains("No listener takes the type Remind."));
+        assertThat(jobs(Job.State.RETRYING))
+                .hasSize(6)
+                .extracting(Job::reason)
+                .anyMatch(reason -> String.valueOf(reason).contains("No listener takes the type Remind."));
     }
 
     @Test
@@ -188,8 +190,9 @@ class DeploymentsTest extends WithTopic {
         for (Object listeners : List.of(new Batches(), new Both(), new Broadcasts())) {
             String name = listeners.getClass().getSimpleName();
             createGroup(Map.of());
-            with(listeners).run(context -> await().atMost(PATIENCE)
-                    .until(() -> output.getAll().lines().anyMatch(line -> isFailureOf(name, line))));
+            with(listeners)
+                    .run(context -> await().atMost(PATIENCE)
+                            .until(() -> output.getAll().lines().anyMatch(line -> isFailureOf(name, line))));
             assertThat(output.getAll().lines().filter(line -> isFailureOf(name, line)))
                     .allMatch(line -> line.contains("listener=" + name + ".reindex partition="));
             client.admin().deleteGroup("shop", topic, "g");

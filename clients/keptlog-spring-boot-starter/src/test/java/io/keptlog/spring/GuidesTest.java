@@ -40,8 +40,7 @@ class GuidesTest extends WithServer {
             "testing-tasks.md");
     private static final Pattern BLOCK = Pattern.compile("(?ms)^```java\n(.*?)^```");
     private static final Pattern BEAN = Pattern.compile("@(?:Service|Component|Configuration)\nclass (\\w+)");
-    private static final String IMPORTS =
-            """
+    private static final String IMPORTS = """
             package guides;
 
             import static org.assertj.core.api.Assertions.assertThat;

@@ -123,10 +123,11 @@ class KeptlogAutoConfigurationTest {
 
     @Test
     void anSslBundleSaysWhomToTrust() {
-        withToken().run(context -> assertThat(
-                        requireNonNull(context.getBean(HealthIndicator.class).health())
+        withToken()
+                .run(context -> assertThat(requireNonNull(
+                                        context.getBean(HealthIndicator.class).health())
                                 .getStatus())
-                .isEqualTo(Status.DOWN));
+                        .isEqualTo(Status.DOWN));
         ApplicationContextRunner trusting = withToken()
                 .withPropertyValues(
                         "keptlog.client.ssl.bundle=own",

@@ -194,8 +194,9 @@ class ListenersTest extends WithTopic {
         createGroup(Map.of("max_deliveries", "1"));
         send("{\"order\": 1, \"shape\": {}}");
 
-        with(new Broken()).run(context -> await().atMost(PATIENCE)
-                .until(() -> output.getAll().contains("An event waits until the application can read it")));
+        with(new Broken())
+                .run(context -> await().atMost(PATIENCE)
+                        .until(() -> output.getAll().contains("An event waits until the application can read it")));
 
         with(new Lone()).run(context -> assertThat(take(seen, 1)).containsExactly(new Placed(1)));
     }
@@ -207,8 +208,9 @@ class ListenersTest extends WithTopic {
 
         with(new Lone()).run(context -> {
             HealthIndicator health = context.getBean(HealthIndicator.class);
-            await().atMost(PATIENCE).untilAsserted(() -> assertThat(String.valueOf(health.health()))
-                    .contains("DOWN", "pausedGroups", topic + "/g"));
+            await().atMost(PATIENCE)
+                    .untilAsserted(() ->
+                            assertThat(String.valueOf(health.health())).contains("DOWN", "pausedGroups", topic + "/g"));
 
             client.admin().updateGroup("shop", topic, "g", Map.of("paused", "false"));
             assertThat(Objects.requireNonNull(health.health()).getStatus()).isEqualTo(Status.UP);
@@ -275,16 +277,17 @@ class ListenersTest extends WithTopic {
     void everyInstanceGetsABroadcastFromItsStartOn() {
         send(new Placed(1));
 
-        with(new Cache()).run(one -> with(new Cache()).run(other -> {
-            send(new Placed(-1), new Refunded(2), new Cancelled(3));
-            assertThat(take(seen, 2)).containsExactly(new Cancelled(3), new Cancelled(3));
+        with(new Cache())
+                .run(one -> with(new Cache()).run(other -> {
+                    send(new Placed(-1), new Refunded(2), new Cancelled(3));
+                    assertThat(take(seen, 2)).containsExactly(new Cancelled(3), new Cancelled(3));
 
-            one.getBean(KeptlogListenerRegistry.class).pause("cache");
-            send(new Placed(4), new Placed(5));
-            assertThat(take(seen, 2)).containsExactly(new Placed(4), new Placed(5));
-            one.getBean(KeptlogListenerRegistry.class).resume("cache");
-            assertThat(take(seen, 2)).containsExactly(new Placed(4), new Placed(5));
-        }));
+                    one.getBean(KeptlogListenerRegistry.class).pause("cache");
+                    send(new Placed(4), new Placed(5));
+                    assertThat(take(seen, 2)).containsExactly(new Placed(4), new Placed(5));
+                    one.getBean(KeptlogListenerRegistry.class).resume("cache");
+                    assertThat(take(seen, 2)).containsExactly(new Placed(4), new Placed(5));
+                }));
         assertThat(seen).isEmpty();
         assertThat(client.admin().groups("shop", topic)).isEmpty();
     }

@@ -134,10 +134,11 @@ class OutageTest extends WithTopic {
                 .withPropertyValues("keptlog.client.shutdown-timeout=100ms")
                 .run(context -> receipts.addAll(commit(context, "one", "two", "three")));
 
-        assertThat(receipts).allSatisfy(receipt -> assertThat(receipt)
-                .failsWithin(PATIENCE)
-                .withThrowableThat()
-                .withCauseInstanceOf(SendException.class));
+        assertThat(receipts)
+                .allSatisfy(receipt -> assertThat(receipt)
+                        .failsWithin(PATIENCE)
+                        .withThrowableThat()
+                        .withCauseInstanceOf(SendException.class));
     }
 
     @Externalized("#{'shop/' + topic}::key")
@@ -149,7 +150,8 @@ class OutageTest extends WithTopic {
                 .withPropertyValues(
                         "keptlog.client.producer.max-block=1ms", "keptlog.client.producer.delivery-timeout=1ms")
                 .withBean(
-                        EventExternalizationConfiguration.class, () -> EventExternalizationConfiguration.externalizing()
+                        EventExternalizationConfiguration.class,
+                        () -> EventExternalizationConfiguration.externalizing()
                                 .select(EventExternalizationConfiguration.annotatedAsExternalized())
                                 .build())
                 .withConfiguration(AutoConfigurations.of(KeptlogModulithAutoConfiguration.class))

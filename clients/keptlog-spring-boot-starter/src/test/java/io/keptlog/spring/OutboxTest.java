@@ -101,9 +101,10 @@ class OutboxTest extends WithOutbox {
         shop().withBean(SendHook.class, () -> hook).run(context -> {
             Jobs jobs = context.getBean(Jobs.class);
             Task<String> named = jobs.prepare(new Mail("named"), SendOptions.unique("a"));
-            List<JobHandle<String>> sent = transactionOf(context).execute(status -> jobs.<String>sendMany(
-                            List.of(new Mail("one"), new Mail("two"), named), SendOptions.maxDeliveries(1))
-                    .jobs());
+            List<JobHandle<String>> sent = transactionOf(context)
+                    .execute(status -> jobs.<String>sendMany(
+                                    List.of(new Mail("one"), new Mail("two"), named), SendOptions.maxDeliveries(1))
+                            .jobs());
             awaitRows(0);
 
             assertThat(ids).isEqualTo(sent.stream().map(JobHandle::id).toList());
@@ -169,8 +170,9 @@ class OutboxTest extends WithOutbox {
                     .hasMessageContaining("still in the outbox");
             ids.add(batch.last().id());
             // These are more rows than a round or a page takes.
-            transactionOf(context).executeWithoutResult(status -> IntStream.range(0, url.equals("h2") ? 1_010 : 3)
-                    .forEach(n -> jobs.cancelWaiting(Mail.class, "unknown")));
+            transactionOf(context)
+                    .executeWithoutResult(status -> IntStream.range(0, url.equals("h2") ? 1_010 : 3)
+                            .forEach(n -> jobs.cancelWaiting(Mail.class, "unknown")));
             transactionOf(context).executeWithoutResult(status -> jobs.send(new Mail("behind")));
         });
 
@@ -269,8 +271,9 @@ class OutboxTest extends WithOutbox {
     void aRefusedRowHoldsOnlyItsTransactionAndIsReported(CapturedOutput output) throws IOException {
         whileKeptlogIsAway(context -> {
             Jobs jobs = context.getBean(Jobs.class);
-            transactionOf(context).executeWithoutResult(status -> Stream.of("before", "broken", "held")
-                    .forEach(text -> jobs.send(new Mail(text))));
+            transactionOf(context)
+                    .executeWithoutResult(
+                            status -> Stream.of("before", "broken", "held").forEach(text -> jobs.send(new Mail(text))));
             transactionOf(context).executeWithoutResult(status -> jobs.send(new Mail("other")));
         });
         database()
@@ -321,16 +324,17 @@ class OutboxTest extends WithOutbox {
 
     @Test
     void drainRunsTheJobsOfATestThatNeverCommits() {
-        shop().withBean(Mailer.class).run(context -> transactionOf(context).executeWithoutResult(status -> {
-            status.setRollbackOnly();
-            Jobs jobs = context.getBean(Jobs.class);
-            jobs.send(new Mail("cancelled"), SendOptions.unique("reminder"));
-            jobs.cancelWaiting(Mail.class, "reminder");
-            JobHandle<String> job = jobs.send(new Mail("hello"));
-            context.getBean(KeptlogWorker.class).drain();
-            assertThat(job.result(Duration.ZERO)).isEqualTo("mailed hello");
-            assertThat(context.getBean(Mailer.class).mailed).containsExactly("hello");
-        }));
+        shop().withBean(Mailer.class)
+                .run(context -> transactionOf(context).executeWithoutResult(status -> {
+                    status.setRollbackOnly();
+                    Jobs jobs = context.getBean(Jobs.class);
+                    jobs.send(new Mail("cancelled"), SendOptions.unique("reminder"));
+                    jobs.cancelWaiting(Mail.class, "reminder");
+                    JobHandle<String> job = jobs.send(new Mail("hello"));
+                    context.getBean(KeptlogWorker.class).drain();
+                    assertThat(job.result(Duration.ZERO)).isEqualTo("mailed hello");
+                    assertThat(context.getBean(Mailer.class).mailed).containsExactly("hello");
+                }));
     }
 
     @Test

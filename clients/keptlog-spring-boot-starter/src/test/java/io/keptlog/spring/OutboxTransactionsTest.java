@@ -184,12 +184,15 @@ class OutboxTransactionsTest extends WithOutbox {
                     .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(single))
                     .run(context -> {
                         assertThatIllegalStateException()
-                                .isThrownBy(() -> transactionOf(context).execute(status -> context.getBean(Jobs.class)
-                                        .send(new Mail("unsent"))))
+                                .isThrownBy(() -> transactionOf(context)
+                                        .execute(status ->
+                                                context.getBean(Jobs.class).send(new Mail("unsent"))))
                                 .withMessageContaining("SingleConnectionDataSource");
-                        await().atMost(PATIENCE).untilAsserted(() -> assertThat(
-                                        context.getBean(Outbox.class).status().error())
-                                .contains("needs a pool"));
+                        await().atMost(PATIENCE)
+                                .untilAsserted(() -> assertThat(context.getBean(Outbox.class)
+                                                .status()
+                                                .error())
+                                        .contains("needs a pool"));
                     });
         }
     }

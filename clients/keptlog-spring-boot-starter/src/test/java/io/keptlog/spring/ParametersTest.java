@@ -39,7 +39,10 @@ import org.springframework.validation.annotation.Validated;
 class ParametersTest extends WithTopic {
     interface Export {}
 
-    record Order(@NotBlank String customer, @Positive int quantity, @NotBlank(groups = Export.class) String country) {}
+    record Order(
+            @NotBlank String customer,
+            @Positive int quantity,
+            @NotBlank(groups = Export.class) String country) {}
 
     private static final Order VALID = new Order("ada", 1, "");
 
@@ -124,9 +127,10 @@ class ParametersTest extends WithTopic {
                 .build();
         send(message);
 
-        with(new SpringMessages()).run(context -> assertThat(take(seen, 1))
-                .containsExactly(
-                        List.of(VALID, "acme", "" + message.getHeaders().getId())));
+        with(new SpringMessages())
+                .run(context -> assertThat(take(seen, 1))
+                        .containsExactly(
+                                List.of(VALID, "acme", "" + message.getHeaders().getId())));
         Event event = stored(topic, 1).get(0);
         assertThat(event.contentType()).isEqualTo("application/json");
         assertThat(EventHeaders.toMap(event, String.class))
@@ -157,8 +161,9 @@ class ParametersTest extends WithTopic {
         var id = UUID.randomUUID();
         send(template.toMessage(VALID).withId(id.toString()));
 
-        with(new StandardHeaders()).run(context -> assertThat(take(seen, 1))
-                .containsExactly(List.of(id, id.toString(), Optional.empty(), 0L, "json")));
+        with(new StandardHeaders())
+                .run(context -> assertThat(take(seen, 1))
+                        .containsExactly(List.of(id, id.toString(), Optional.empty(), 0L, "json")));
     }
 
     class TwoPatterns {

@@ -109,10 +109,11 @@ class RecoveryTest extends WithTopic {
     }
 
     private static void awaitHealth(ApplicationContext context, String text) {
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(
-                        context.getBean(HealthIndicator.class).health())
-                .asString()
-                .contains(text));
+        await().atMost(PATIENCE)
+                .untilAsserted(
+                        () -> assertThat(context.getBean(HealthIndicator.class).health())
+                                .asString()
+                                .contains(text));
     }
 
     private void permit(String permissions) throws Exception {

@@ -53,9 +53,11 @@ class ResubmissionTest extends WithTopic {
     private static Health healthAt(ApplicationContext context, int unsent) {
         var meters = new SimpleMeterRegistry();
         context.getBean("keptlogPublicationMetrics", MeterBinder.class).bindTo(meters);
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(
-                        meters.get("keptlog.publications.unsent").gauge().value())
-                .isEqualTo(unsent));
+        await().atMost(PATIENCE)
+                .untilAsserted(() -> assertThat(meters.get("keptlog.publications.unsent")
+                                .gauge()
+                                .value())
+                        .isEqualTo(unsent));
         return Objects.requireNonNull(
                 context.getBean(KeptlogHealthIndicator.class).health());
     }

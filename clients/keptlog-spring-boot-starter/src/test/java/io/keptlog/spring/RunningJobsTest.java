@@ -58,9 +58,11 @@ class RunningJobsTest extends WithTopic {
                 new Photo("huge"));
 
         with(new Returning())
-                .withBean(JsonMapper.class, () -> JsonMapper.builder()
-                        .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
-                        .build())
+                .withBean(
+                        JsonMapper.class,
+                        () -> JsonMapper.builder()
+                                .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
+                                .build())
                 .run(context -> {
                     assertThat(ended(0).resultJson()).isEqualTo("{\"file_name\":\"small cat\"}");
                     assertThat(ended(0).task()).isEqualTo("resize");
@@ -120,9 +122,10 @@ class RunningJobsTest extends WithTopic {
         send("download");
 
         with(new Slow()).run(context -> {
-            await().atMost(PATIENCE).untilAsserted(() -> assertThat(
-                            client.admin().job("shop", topic, "g", 0, 0).progressJson())
-                    .isEqualTo("{\"step\":\"download\"}"));
+            await().atMost(PATIENCE)
+                    .untilAsserted(() -> assertThat(
+                                    client.admin().job("shop", topic, "g", 0, 0).progressJson())
+                            .isEqualTo("{\"step\":\"download\"}"));
             client.admin().cancelJob("shop", topic, "g", 0, 0);
 
             assertThat(take(seen, 1)).containsExactly(true);
@@ -144,9 +147,10 @@ class RunningJobsTest extends WithTopic {
         client.admin().createGroup("shop", topic, "g", Map.of());
         send(Message.text("a"), Message.text("bb"));
 
-        with(new InBatches()).run(context -> assertThat(List.of(ended(0), ended(1)))
-                .extracting(JobReport::resultJson)
-                .containsExactly("1", "2"));
+        with(new InBatches())
+                .run(context -> assertThat(List.of(ended(0), ended(1)))
+                        .extracting(JobReport::resultJson)
+                        .containsExactly("1", "2"));
     }
 
     static class WithoutAValue {

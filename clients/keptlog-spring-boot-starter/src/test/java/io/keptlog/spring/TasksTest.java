@@ -402,10 +402,11 @@ class TasksTest extends WithServer {
                 .run(context -> {
                     context.getBean(Jobs.class).send(new Charge(1, false));
 
-                    await().atMost(PATIENCE).untilAsserted(() -> assertThat(
-                                    context.getBean(HealthIndicator.class).health())
-                            .asString()
-                            .contains("DOWN", "pausedGroups", stream + "/default"));
+                    await().atMost(PATIENCE)
+                            .untilAsserted(() -> assertThat(context.getBean(HealthIndicator.class)
+                                            .health())
+                                    .asString()
+                                    .contains("DOWN", "pausedGroups", stream + "/default"));
                 });
     }
 

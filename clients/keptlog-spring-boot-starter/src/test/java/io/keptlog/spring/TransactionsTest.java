@@ -104,12 +104,12 @@ class TransactionsTest extends WithServer {
                 status -> TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
                     @Override
                     public void beforeCommit(boolean readOnly) {
-                        var unused = deferred("beforeCommit");
+                        var _ = deferred("beforeCommit");
                     }
 
                     @Override
                     public void afterCommit() {
-                        var unused = deferred("afterCommit");
+                        var _ = deferred("afterCommit");
                     }
 
                     @Override
@@ -145,11 +145,12 @@ class TransactionsTest extends WithServer {
     }
 
     private void awaitPublications(String status, int count) {
-        await().atMost(PATIENCE).untilAsserted(() -> assertThat(database.sql("select status from event_publication")
-                        .query(String.class)
-                        .list())
-                .hasSize(count)
-                .containsOnly(status));
+        await().atMost(PATIENCE)
+                .untilAsserted(() -> assertThat(database.sql("select status from event_publication")
+                                .query(String.class)
+                                .list())
+                        .hasSize(count)
+                        .containsOnly(status));
     }
 
     @Test
@@ -200,7 +201,7 @@ class TransactionsTest extends WithServer {
     @Test
     void aDeferredMessageIsNotPassedByThatOfALaterCommit() {
         commitBeforeTheFirstThreadGoesOn(number -> {
-            var unused = deferred("" + number);
+            var _ = deferred("" + number);
         });
     }
 

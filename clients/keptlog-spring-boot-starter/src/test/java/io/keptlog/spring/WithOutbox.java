@@ -73,8 +73,9 @@ abstract class WithOutbox extends WithServer {
     }
 
     void awaitRows(long count) {
-        await().atMost(PATIENCE).pollInterval(Duration.ofMillis(10)).untilAsserted(() -> assertThat(rows())
-                .isEqualTo(count));
+        await().atMost(PATIENCE)
+                .pollInterval(Duration.ofMillis(10))
+                .untilAsserted(() -> assertThat(rows()).isEqualTo(count));
     }
 
     /** Returns the texts of the mails that the server has in this state. */

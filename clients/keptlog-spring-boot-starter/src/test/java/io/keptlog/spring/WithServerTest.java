@@ -186,8 +186,9 @@ class WithServerTest extends WithServer {
                 .withDurability(Durability.REPLICATED)
                 .withGroup("billing", Map.of("lease", "7s", "start", "now", "paused", "false"));
 
-        application().withBean(KeptlogTopic.class, () -> topic).run(context -> assertThat(context)
-                .hasNotFailed());
+        application()
+                .withBean(KeptlogTopic.class, () -> topic)
+                .run(context -> assertThat(context).hasNotFailed());
 
         assertThat(client.admin()
                         .group("shop", "orders", "billing")
@@ -264,9 +265,10 @@ class WithServerTest extends WithServer {
             HealthIndicator health = context.getBean(HealthIndicator.class);
             Slow slow = context.getBean(Slow.class);
             slow.mayEnd.countDown();
-            await().atMost(PATIENCE).untilAsserted(() -> assertThat(
-                            Objects.requireNonNull(health.health()).toString())
-                    .contains("DOWN", "Slow.handle"));
+            await().atMost(PATIENCE)
+                    .untilAsserted(() -> assertThat(
+                                    Objects.requireNonNull(health.health()).toString())
+                            .contains("DOWN", "Slow.handle"));
 
             client.admin().createTopic("shop", "late", 1, Map.of());
             template.send("shop", "late", "at last").join();

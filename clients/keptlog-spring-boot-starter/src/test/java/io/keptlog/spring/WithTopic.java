@@ -29,8 +29,9 @@ abstract class WithTopic extends WithServer {
     }
 
     ApplicationContextRunner with(Object listeners) {
-        return application().withPropertyValues("topic=" + topic).withInitializer(context -> context.getBeanFactory()
-                .registerSingleton("listeners", listeners));
+        return application()
+                .withPropertyValues("topic=" + topic)
+                .withInitializer(context -> context.getBeanFactory().registerSingleton("listeners", listeners));
     }
 
     void send(Object... payloads) {

@@ -26,7 +26,8 @@ public final class CheckpointFile implements Closeable {
      * @param older the other slot, when it is valid too; what the log holds between the two was written last
      * @param damaged the file is missing, or a slot in use is not a checkpoint of this incarnation
      */
-    public record Content(@Nullable Checkpoint newest, @Nullable Checkpoint older, boolean damaged) {}
+    public record Content(
+            @Nullable Checkpoint newest, @Nullable Checkpoint older, boolean damaged) {}
 
     private final StoreFile file;
 

@@ -94,7 +94,7 @@ public record CleanShutdownFile(Map<PartitionRef, Checkpoint> partitions) {
         var partitions = new LinkedHashMap<PartitionRef, Checkpoint>();
         while (in.hasRemaining()) {
             var ref = new PartitionRef(in.getInt(), in.getInt(), in.getInt());
-            int unused = in.getInt();
+            int _ = in.getInt();
             Checkpoint end = Checkpoint.read(bytes, ChecksummedFile.CONTENT_AT + in.position());
             if (end == null) {
                 return null;

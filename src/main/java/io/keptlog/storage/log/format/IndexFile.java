@@ -176,7 +176,7 @@ public final class IndexFile {
         long endOffset = in.getLong();
         long endPosition = in.getLong();
         int lastHeaderCrc = in.getInt();
-        int unused = in.getInt();
+        int _ = in.getInt();
         long epoch = in.getLong();
         long firstTime = in.getLong();
         var end = new FrameChain(endOffset, lastHeaderCrc, epoch, in.getLong());

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param end the point after that frame
  * @param error set when the stop is READ_ERROR
  */
-public record ScanEnd(long position, FrameChain end, Stop stop, @Nullable IOException error) {
+public record ScanEnd(
+        long position, FrameChain end, Stop stop, @Nullable IOException error) {
     /** What is at the position. */
     public enum Stop {
         /** The file ends, or has no room for another header. */

@@ -94,12 +94,11 @@ public final class LogRecovery {
 
     private static RecoveredLog readOnly(Diagnosis found, PartitionReports reports, boolean first, Exception noSpace) {
         long end = found.end().endOffset();
-        String cause =
-                switch (noSpace) {
-                    case QuarantineFullException full -> full.getMessage();
-                    case NoDescriptorException ignored -> "The server has too many open files";
-                    default -> "The disk is full";
-                };
+        String cause = switch (noSpace) {
+            case QuarantineFullException full -> full.getMessage();
+            case NoDescriptorException ignored -> "The server has too many open files";
+            default -> "The disk is full";
+        };
         String reason = cause + ". The torn end of the log after offset " + end + " cannot be removed yet; retrying.";
         if (first) {
             LOG.warn("Partition {} is read-only: {}", found.spec().ref(), reason);

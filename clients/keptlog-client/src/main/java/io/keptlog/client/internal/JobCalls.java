@@ -51,7 +51,11 @@ public final class JobCalls {
      *
      * @param id that of the job's message, so that the server refuses another message at this offset; null if it is unknown
      */
-    public record Place(String groupPath, int partition, long offset, @Nullable String id) {
+    public record Place(
+            String groupPath,
+            int partition,
+            long offset,
+            @Nullable String id) {
         private String path(String call, String... parameters) {
             var query = new StringJoiner("&", "?", "").setEmptyValue("");
             Stream.of(parameters).filter(one -> !one.isEmpty()).forEach(query::add);

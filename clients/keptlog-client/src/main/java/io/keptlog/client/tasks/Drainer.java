@@ -47,7 +47,7 @@ final class Drainer {
     /** A test should fail soon if its server is away. */
     private static void declare(WorkedQueue queue) {
         try {
-            var unused = Retry.run(Retry.within(RemoteQueue.FIRST_TRY_TIME), isRetry -> queue.declare("once"));
+            var _ = Retry.run(Retry.within(RemoteQueue.FIRST_TRY_TIME), isRetry -> queue.declare("once"));
         } catch (IOException e) {
             throw KeptlogException.of(e);
         } catch (InterruptedException e) {

@@ -12,7 +12,10 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The tries, back-off and time limit that a sender has given one job. Each is null if that of the task holds. */
-record JobLimits(@Nullable Integer maxDeliveries, @Nullable Duration backoff, @Nullable Duration timeLimit) {
+record JobLimits(
+        @Nullable Integer maxDeliveries,
+        @Nullable Duration backoff,
+        @Nullable Duration timeLimit) {
     static final JobLimits NONE = new JobLimits(null, null, null);
     static final Duration BACKOFF_MAX = Duration.ofDays(30);
     /** JavaScript cannot read a larger number. */

@@ -16,7 +16,7 @@ final class JobMdc {
 
     private static boolean hasSlf4j() {
         try {
-            var unused = Class.forName("org.slf4j.MDC", false, JobMdc.class.getClassLoader());
+            var _ = Class.forName("org.slf4j.MDC", false, JobMdc.class.getClassLoader());
             return true;
         } catch (ClassNotFoundException absent) {
             return false;

@@ -148,7 +148,7 @@ public final class JobQueue {
         Map<String, Object> settings = schedule.settings(job.task(), job.payload());
         settings.put("declared_by", "runtime");
         String path = schedulePath(name);
-        var unused = remote.change("PUT", at -> at.topicPath() + path, settings);
+        var _ = remote.change("PUT", at -> at.topicPath() + path, settings);
     }
 
     /** See {@link Jobs#deleteSchedule}. */
@@ -160,7 +160,7 @@ public final class JobQueue {
     public boolean deleteSchedule(String task, String name) {
         String path = schedulePath(name) + "?declared_by=runtime&task=" + Request.encoded(Names.task(task));
         try {
-            var unused = remote.change("DELETE", at -> at.topicPath() + path, null);
+            var _ = remote.change("DELETE", at -> at.topicPath() + path, null);
             return jobs.inline == null;
         } catch (KeptlogException e) {
             if (RemoteQueue.isNotFound(e)) {
@@ -228,7 +228,7 @@ public final class JobQueue {
             return;
         }
         Map<String, String> body = Map.of("duration", SendOptions.wireText(duration));
-        var unused = remote.change("POST", at -> at.groupPath() + "/pause", body);
+        var _ = remote.change("POST", at -> at.groupPath() + "/pause", body);
     }
 
     /** Ends a pause of either kind. */
@@ -237,7 +237,7 @@ public final class JobQueue {
     }
 
     private void setPaused(boolean paused) {
-        var unused = remote.change("PUT", RemoteQueue.Place::groupPath, Map.of("options", Map.of("paused", paused)));
+        var _ = remote.change("PUT", RemoteQueue.Place::groupPath, Map.of("options", Map.of("paused", paused)));
     }
 
     RemoteQueue remote() {

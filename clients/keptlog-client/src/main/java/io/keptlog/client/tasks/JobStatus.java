@@ -224,12 +224,11 @@ public final class JobStatus<R> {
         if (state() == JobState.DONE || hasUnknownOutcome()) {
             return null;
         }
-        String why =
-                switch (skipReason()) {
-                    case GAVE_WAY -> "It gave way to another job of its name.";
-                    case "expired" -> "It expired before it began.";
-                    case null, default -> reason();
-                };
+        String why = switch (skipReason()) {
+            case GAVE_WAY -> "It gave way to another job of its name.";
+            case "expired" -> "It expired before it began.";
+            case null, default -> reason();
+        };
         return new JobFailedException(id, state(), why, skipReason());
     }
 

@@ -158,7 +158,7 @@ final class Lookups implements Batcher.Sender<Lookups.Asked> {
             Request request = Request.json("POST", path, body(batch), timeout.plusMillis(ROUND_MILLIS));
             distribute(batch, JsonText.readJobs(queue.client.send(request)));
         } catch (IOException e) {
-            var unused = queue.forgetIfGone(e);
+            var _ = queue.forgetIfGone(e);
             failed(batch, e);
         }
     }

@@ -223,7 +223,7 @@ public final class Outbox implements AutoCloseable {
         Current current = current();
         if (current != null && current.phase() == Phase.WRITABLE) {
             OutboxTransaction joined = current.transaction();
-            var unused = database.runOn(Objects.requireNonNull(current.connection()), table -> {
+            var _ = database.runOn(Objects.requireNonNull(current.connection()), table -> {
                 // A transaction can turn to another schema between two calls.
                 database.requireTableOfRelay(table);
                 joined.join(relay, jobs);
@@ -235,7 +235,7 @@ public final class Outbox implements AutoCloseable {
         own.join(relay, jobs);
         try {
             Connection idle = current != null && current.phase() == Phase.ENDED ? current.connection() : null;
-            var unused = database.runAndCommit(idle, table -> {
+            var _ = database.runAndCommit(idle, table -> {
                 database.requireTableOfRelay(table);
                 return table.insert(rows, own.id());
             });
@@ -280,7 +280,7 @@ public final class Outbox implements AutoCloseable {
                 return database.runOn(held, work);
             }
         };
-        var unused = relay.relay(open, inTransaction, new OutboxRound.Pass(false));
+        var _ = relay.relay(open, inTransaction, new OutboxRound.Pass(false));
     }
 
     /** The settings of an outbox. */

@@ -90,7 +90,7 @@ final class OutboxDatabase implements OutboxTable.Access {
             return;
         }
         // The table or the pool may have moved since the relay has looked.
-        var unused = prepare(false);
+        var _ = prepare(false);
         if (found.equals(home)) {
             return;
         }

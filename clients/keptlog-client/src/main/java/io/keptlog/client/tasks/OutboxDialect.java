@@ -13,8 +13,7 @@ enum OutboxDialect {
     SQLITE,
     H2;
 
-    private static final String TABLE =
-            """
+    private static final String TABLE = """
             CREATE TABLE IF NOT EXISTS keptlog_outbox (
                 seq %s,
                 id VARCHAR(36) NOT NULL UNIQUE,

@@ -145,7 +145,7 @@ final class OutboxRound {
                 replacing.add(row.id());
             }
         }
-        var unused = rows.settle(withdrawn, replacing);
+        var _ = rows.settle(withdrawn, replacing);
         known.replaceAll((id, row) -> withdrawn.contains(id)
                 ? row.withKind(OutboxRow.WITHDRAWN)
                 : replacing.contains(id) ? row.withKind(OutboxRow.JOB) : row);

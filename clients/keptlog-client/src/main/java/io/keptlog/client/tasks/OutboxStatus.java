@@ -12,7 +12,11 @@ import org.jspecify.annotations.Nullable;
  * @param oldest when the oldest row was written, by its sender's clock
  * @param error why the table cannot be read, or else why one of the rows is refused
  */
-public record OutboxStatus(long rows, long refused, @Nullable Instant oldest, @Nullable String error) {
+public record OutboxStatus(
+        long rows,
+        long refused,
+        @Nullable Instant oldest,
+        @Nullable String error) {
     static final OutboxStatus EMPTY = new OutboxStatus(0, 0, null, null);
 
     /** How long the oldest row has waited by now. */

@@ -83,7 +83,7 @@ final class OutboxSweeps {
         running = null;
         if (stopped != null) {
             stopped.stop.countDown();
-            var unused = stopped.thread.join(STOP_TIME);
+            var _ = stopped.thread.join(STOP_TIME);
         }
     }
 

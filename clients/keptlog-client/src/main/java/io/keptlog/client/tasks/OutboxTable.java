@@ -74,7 +74,7 @@ final class OutboxTable {
 
     private boolean exists() throws SQLException {
         try {
-            var unused = page(0, 1);
+            var _ = page(0, 1);
             return true;
         } catch (SQLException e) {
             if (dialect.isMissingTable(e)) {

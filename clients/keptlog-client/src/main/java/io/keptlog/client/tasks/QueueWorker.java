@@ -124,7 +124,7 @@ final class QueueWorker {
             worker = running;
         }
         started.complete(null);
-        var unused = running.termination().whenComplete((nothing, failure) -> {
+        var _ = running.termination().whenComplete((nothing, failure) -> {
             stop();
             if (failure == null) {
                 ended.complete(null);

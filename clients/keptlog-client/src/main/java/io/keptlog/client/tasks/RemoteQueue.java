@@ -158,8 +158,10 @@ final class RemoteQueue {
     }
 
     JsonNode get(Function<Place, String> path) {
-        return call(readTimeout(), (at, timeout) -> client.send(Request.of("GET", path.apply(at), timeout))
-                .json());
+        return call(
+                readTimeout(),
+                (at, timeout) ->
+                        client.send(Request.of("GET", path.apply(at), timeout)).json());
     }
 
     /** Makes a change that is safe to repeat. An inline client has no queue to change, and gets an empty reply. */
@@ -276,7 +278,7 @@ final class RemoteQueue {
 
     private @Nullable ServerRefused post(String path, Object body) throws IOException, InterruptedException {
         try {
-            var unused = client.send(Request.json("POST", path, body, client.requestTimeout()));
+            var _ = client.send(Request.json("POST", path, body, client.requestTimeout()));
             return null;
         } catch (ServerRefused refused) {
             return refused;

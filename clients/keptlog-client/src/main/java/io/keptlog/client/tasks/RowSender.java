@@ -101,7 +101,7 @@ final class RowSender {
             return store(queue, at, row, body);
         }
         if (row.cancelsName()) {
-            var unused = post(queue, at.groupPath() + "/jobs/cancel-waiting", body);
+            var _ = post(queue, at.groupPath() + "/jobs/cancel-waiting", body);
             return List.of();
         }
         JsonNode answer = post(queue, at.groupPath() + "/jobs/cancel", body).at("/jobs/0");

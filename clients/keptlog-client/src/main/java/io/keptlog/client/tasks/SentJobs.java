@@ -52,7 +52,7 @@ public final class SentJobs<R, L> {
     /** Waits until all of {@link #jobs} have ended or the time is up, and then returns their statuses. */
     public List<JobStatus<R>> statuses(Duration timeout) {
         try {
-            var unused = queue.finder().awaitEnds(addresses(), Deadline.after(timeout));
+            var _ = queue.finder().awaitEnds(addresses(), Deadline.after(timeout));
         } catch (JobTimeoutException late) {
             // The statuses say which jobs are late.
         }

@@ -317,7 +317,7 @@ public final class TaskWorker implements AutoCloseable {
 
         private Builder with(UnaryOperator<Worker.Builder> setting) {
             // This refuses a bad value now, and not when the queue has been declared.
-            var unused = setting.apply(jobs.client().newWorker(jobs.stream(), "any", "any"));
+            var _ = setting.apply(jobs.client().newWorker(jobs.stream(), "any", "any"));
             UnaryOperator<Worker.Builder> earlier = settings;
             settings = worker -> setting.apply(earlier.apply(worker));
             return this;
@@ -370,7 +370,7 @@ public final class TaskWorker implements AutoCloseable {
                     .toList());
             jobs.queue(jobs.defaultQueue()).remote().client.requireOpen();
             for (QueueWorker one : worker.queues) {
-                var unused = one.ended.whenComplete((nothing, failure) -> worker.stop());
+                var _ = one.ended.whenComplete((nothing, failure) -> worker.stop());
                 one.start();
             }
             return worker;
