@@ -93,13 +93,14 @@ class SqsFrameworksTest extends SqsFixture {
         String members = "'MessageBody': '%s', 'MessageAttributes': {'a': {'DataType': 'String', 'StringValue': '%s'}}";
         String large = "x".repeat(100_000);
 
-        try (ReplyMemory unread =
-                budget.replies().forRequestOf(root.get("/users/" + name).at("/id").asInt())) {
+        try (ReplyMemory unread = budget.replies()
+                .forRequestOf(root.get("/users/" + name).at("/id").asInt())) {
             unread.holdAnyway(Long.MAX_VALUE);
             slow.on("jobs", "SendMessage", members.formatted(large, "small")).expect(200);
             slow.receive("jobs", "'VisibilityTimeout': 3600").has("/Messages/0/Body", large);
             slow.on("jobs", "SendMessage", members.formatted("small", large)).expect(200);
-            slow.on("jobs", "ReceiveMessage", "'MessageAttributeNames': ['All']").expect(503);
+            slow.on("jobs", "ReceiveMessage", "'MessageAttributeNames': ['All']")
+                    .expect(503);
         }
 
         slow.receive("jobs", "'WaitTimeSeconds': 20")
