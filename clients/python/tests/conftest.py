@@ -26,6 +26,12 @@ def _only_own_tasks(monkeypatch):
     monkeypatch.setattr(keptlog._registry, "_queues", weakref.WeakKeyDictionary())
 
 
+@pytest.fixture(autouse=True)
+def _own_default_client(monkeypatch):
+    """A client reads its variables only once, so it must not keep those of an earlier test."""
+    monkeypatch.setattr("keptlog._queue._DEFAULT_CLIENT", keptlog.Client())
+
+
 @pytest.fixture
 def api(keptlog_server):
     return Api(keptlog_server)
