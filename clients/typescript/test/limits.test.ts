@@ -39,7 +39,8 @@ test("a send's back-off and time limit replace those of its task, also in a sche
   const [waiting, job] = [await patient.send({}, { timeLimit: "100 days" }), await slow.send({}, limits)];
   f.work(queue);
   await assert.rejects(job.result(PATIENCE), /time limit of 10 ms/);
-  assert.equal((await job.status()).failures.length, 2);
+  // The server stores a failure's detail just after the release.
+  await eventually(async () => (await job.status()).failures.length === 2);
   isOver = true;
   assert.equal(await waiting.result(PATIENCE), true);
 

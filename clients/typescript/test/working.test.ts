@@ -24,6 +24,8 @@ test("a failure is retried, and its reason and stack reach the server without th
 
   await assert.rejects(job.result(PATIENCE), { state: "dead", reason: "TypeError: fetch failed (Error: refused)" });
   assert.deepEqual(heard, ["1 false", "2 false", "3 true"]);
+  // The server stores a failure's detail just after the release.
+  await eventually(async () => (await job.status()).failures.length === 3);
   const failures = JSON.stringify((await job.status()).failures);
   assert.match(failures, /flaky.*Caused by: Error: refused/);
   assert.doesNotMatch(failures + f.warnings.join(), /a-secret/);
