@@ -42,7 +42,7 @@ JAVA = [run.JAVA, *(f"--add-opens={name}=ALL-UNNAMED" for name in OPENED), "--en
         "-Dorg.apache.bookkeeper.conf.readsystemproperties=false",
         "-Dbookkeeper.metadata.bookie.drivers=org.apache.pulsar.metadata.bookkeeper.PulsarMetadataBookieDriver",
         "-Dbookkeeper.metadata.client.drivers=org.apache.pulsar.metadata.bookkeeper.PulsarMetadataClientDriver",
-        "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-Dlog4j2.level=error"]
+        "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", f"-Dlog4j2.configurationFile={run.HERE}/pulsar/log4j2.xml"]
 ZOOKEEPER = """
 dataDir=data
 clientPort={port}
