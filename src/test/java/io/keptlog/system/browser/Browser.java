@@ -48,7 +48,8 @@ final class Browser implements AutoCloseable {
     /** This build has the same engine as the whole browser, but does not start or draw the browser's own windows. */
     private static final String CHROMIUM = "chromium-headless-shell";
 
-    private static final List<String> PLACES = List.of("/usr/bin/", "/usr/local/bin/", "/usr/lib/chromium/");
+    /** The real program comes first, because the driver would end only Debian's script, and not its browser. */
+    private static final List<String> PLACES = List.of("/usr/lib/chromium/", "/usr/bin/", "/usr/local/bin/");
 
     private final ChromeDriver driver;
     private String address;
