@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What has become of jobs. {@link io.keptlog.claims.history.HistoryCalls} answers lookups and lists the finished jobs,
+ * The history and the results of jobs.
+ * {@link io.keptlog.claims.history.HistoryCalls} answers lookups and lists the finished jobs,
  * and {@link io.keptlog.claims.history.ResultStore} moves their results to the result log and finds them there.
  */
 @NullMarked

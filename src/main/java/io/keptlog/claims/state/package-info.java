@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What one group knows about its jobs in one partition, and the stored form of that knowledge. Nothing here does I/O or
- * takes a lock.
+ * The state of one group's jobs in one partition, and its stored form. No class here does I/O or takes a lock.
  *
  * <p>{@link io.keptlog.claims.state.ClaimState} applies each {@link io.keptlog.claims.state.Change} at once, and again
  * in a replay. Its {@link io.keptlog.claims.state.Window} has every unfinished job, whatever it waits for, in the

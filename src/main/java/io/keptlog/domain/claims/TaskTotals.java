@@ -4,7 +4,7 @@ package io.keptlog.domain.claims;
 import com.google.common.primitives.ImmutableLongArray;
 
 /**
- * What one server has counted for a task of a queue since it began to, for the metrics.
+ * One server's running totals for one task of a queue, which the metrics report.
  *
  * @param task empty for the sum of the tasks beyond a queue's limit
  */
