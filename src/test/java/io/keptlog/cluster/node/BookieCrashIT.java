@@ -99,7 +99,7 @@ class BookieCrashIT {
         private Life() {}
 
         public static void main(String[] arguments) throws Exception {
-            var bookie = new LoneBookie(Path.of(arguments[0]));
+            var bookie = LoneBookie.withFrequentCheckpoints(Path.of(arguments[0]));
             List<String> broken = new ArrayList<>();
             for (String line : Files.readAllLines(Path.of(arguments[1]))) {
                 long ledger = Long.parseLong(line.substring(0, line.indexOf(' ')));

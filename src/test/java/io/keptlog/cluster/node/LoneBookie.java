@@ -10,6 +10,7 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -32,11 +33,21 @@ final class LoneBookie implements AutoCloseable {
     private final BookieImpl bookie;
     private final byte[] key = DigestManager.generateMasterKey(new byte[0]);
 
+    /** Makes no checkpoint by the clock, so its files stand still while a test copies them one by one. */
     LoneBookie(Path directory) throws Exception {
         this(directory, 2_000);
     }
 
     LoneBookie(Path directory, int indexFilesMax) throws Exception {
+        this(directory, indexFilesMax, Duration.ofDays(1));
+    }
+
+    /** Has a checkpoint under way for much of the time, so that a real kill may interrupt one. */
+    static LoneBookie withFrequentCheckpoints(Path directory) throws Exception {
+        return new LoneBookie(directory, 2_000, Duration.ofMillis(50));
+    }
+
+    private LoneBookie(Path directory, int indexFilesMax, Duration checkpointInterval) throws Exception {
         var conf = new ServerConfiguration();
         conf.setOpenFileLimit(indexFilesMax);
         conf.setAllowLoopback(true);
@@ -52,7 +63,7 @@ final class LoneBookie implements AutoCloseable {
         conf.setSkipListSizeLimit(100_000);
         conf.setSkipListArenaChunkSize(200_000);
         conf.setEntryLogSizeLimit(50_000);
-        conf.setFlushInterval(50);
+        conf.setFlushInterval(Math.toIntExact(checkpointInterval.toMillis()));
         conf.setDiskUsageThreshold(0.99f);
         conf.setDiskUsageWarnThreshold(0.99f);
         conf.setMinUsableSizeForIndexFileCreation(0);
