@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.base.Suppliers;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
 import io.keptlog.domain.KeptlogException;
@@ -31,6 +32,7 @@ import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -296,7 +298,7 @@ public final class ManyJobs {
                     .map(id -> Objects.requireNonNull(id.id()))
                     .toList();
             OriginalSearch.Result result = LongComputation.run(() -> search.findOriginals(group.topic(), ids));
-            KeptlogException notFound = notFound(result);
+            Supplier<KeptlogException> notFound = Suppliers.memoize(() -> notFound(result));
             result.failures().stream()
                     .filter(failure -> failure.error().retryAfterSeconds() > 0)
                     .forEach(failure -> away.put(failure.where().partition(), failure.error()));
@@ -305,7 +307,7 @@ public final class ManyJobs {
                 if (original != null) {
                     add(original.where().partition(), index, original.offset(), id);
                 } else {
-                    failed.add(new Failed(index, notFound));
+                    failed.add(new Failed(index, notFound.get()));
                 }
             });
         }
