@@ -514,9 +514,9 @@ def measure_start(jar, rounds):
             seconds.append(time.monotonic() - server.started)
             if turn == rounds - 1:
                 load = server.produce(1, 1024, "replicated")
-                first, _, later = (load.run(64, length).rate for length in (10, WARM_UP_SECONDS, 10))
+                first, _, later = (load.run(64, length).rate for length in (5, WARM_UP_SECONDS, 10))
     print(f"first answer after {statistics.median(seconds):.1f} s, with an empty data directory")
-    print(f"first 10 s: {first:.0f} requests/s, later: {later:.0f}, ratio {first / later:.2f}")
+    print(f"first 5 s: {first:.0f} requests/s, later: {later:.0f}, ratio {first / later:.2f}")
 
 
 def main():

@@ -135,19 +135,29 @@ def install_java(program: str = "TaskLoads", build: Build = CHECKOUT) -> list[st
     class_path = f"{classes}:{home}/BOOT-INF/lib/*:{kafka.class_path_of('tasks_java')}"
     sources = {file.stem: file for file in (TOP / "bench/tasks_java").glob("*.java")}
     if not build.uses_java_tasks:
-        del sources["TransactionLoads"]
+        del sources["TransactionLoads"], sources["KeptlogFeatures"]
         sources["KeptlogLibrary"] = TOP / "bench/tasks_java/without_tasks/KeptlogLibrary.java"
     subprocess.run([run.JAVA + "c", "-proc:none", "-cp", class_path, "-d", classes, *sources.values()], check=True)
     return [run.JAVA, "-Xmx1g", "--enable-native-access=ALL-UNNAMED", "-cp", class_path, f"io.keptlog.bench.tasks.{program}"]
 
 
+# Only Keptlog's libraries have these loads.
+FEATURES = (
+    Load("retries", "replace {} jobs that wait for a retry, and run the new ones", 5_000),
+    Load("schedules", "from the start of a worker that declares {} schedules to its first result", 500),
+    Load("figures", "read the counts of a queue with the figures of {} tasks", 200),
+)
 LANGUAGES = {
     "python": Language(install_python, ("Dramatiq", "Celery"), (
         Load("wait", "{} jobs that wait 50 ms, 200 at a time", 4_000, "0.55"),
+        Load("few", "{} jobs that wait 20 ms, eight at a time", 400, "0.95"),
         Load("fail", "{} jobs that fail", 1_000, "0.4"),
         Load("bulk", "send {} from one thread, with `send_many`", 5_000, "0.1"),
         Load("results", "send {}, and read their results", 2_000, "0.3"),
         Load("large", "send {} jobs of 100 KB, one by one", 200, "1.2"),
+        Load("objects", "send {} jobs of 100 KB one by one, each as 1,000 small objects", 200, "0.8"),
+        Load("reports", "{} jobs with results of 40 KB, as 400 small objects", 500, "0.6"),
+        *FEATURES,
     ), 16, ("wait", "fail", "bulk", "results", "large")),
     "typescript": Language(install_typescript, ("BullMQ",), (
         Load("wait", "{} jobs that wait 50 ms, 500 at a time", 10_000, "0.85"),
@@ -157,13 +167,17 @@ LANGUAGES = {
         Load("queues", "{} jobs that wait 20 ms, in 50 queues, 200 at a time", 5_000),
         Load("fail", "{} jobs that throw", 2_000, "0.7"),
         Load("large", "{} jobs with results of 40 KB", 1_000, "0.8"),
+        Load("reports", "{} jobs with results of 40 KB, as 400 small objects", 1_000, "0.8"),
+        Load("objects", "send {} jobs of 100 KB one by one, each as 1,000 small objects", 200, "0.8"),
+        Load("start", "from a worker's start to its first result, the mean of {}", 5, "5"),
         Load("delayed", "send {} jobs with a delay of 200 ms, and run them", 10_000),
         Load("bulk", "send {} at once", 30_000, "0.33"),
         Load("results", "send {}, and await all their results", 2_000, "0.5"),
-        Load("statuses", "{} statuses by id, one after the other", 1_000, "1.5"),
+        Load("statuses", "{} statuses by id, one after the other", 1_000, "2.0"),
         Load("cancel", "cancel {} by id at once", 1_000, "1.0"),
         Load("replace", "send {} replacing jobs, a hundred for each name, and run the survivors", 100_000, "0.5"),
         Load("batches", "send and run {} jobs in batches of 1,000, each with a last job", 100_000, "0.5"),
+        *FEATURES,
     ), 64, ("wait", "few", "fail", "large", "bulk", "results", "statuses")),
     "java": Language(install_java, ("db-scheduler", "JobRunr"), (
         Load("wait", "{} jobs that wait 50 ms, 200 at a time", 4_000, "1,100 ms"),
@@ -171,6 +185,7 @@ LANGUAGES = {
         Load("fail", "{} jobs that throw", 2_000),
         Load("quick", "{} jobs that return at once, 16 at a time", 5_000, "0.2"),
         Load("wide", "the same {}, 100 at a time", 5_000, "0.2"),
+        *FEATURES,
     ), 16, ("wait", "few", "fail", "quick", "wide"), on_postgres=True, aims=(("many", "2"), ("drain", "5"), ("latency", "1.0"))),
 }
 
@@ -288,7 +303,8 @@ def report(title: str, rounds: list[Round]) -> None:
             # A figure is NaN for a feature that the peer lacks, and can be 0 in a tiny run.
             ratios = [figures["Keptlog"][load] / best((figures[peer][load] for peer in peers if figures[peer][load] > 0), default=math.nan)
                       for figures in rounds]
-            row.append(number(statistics.median(ratios)) + (f" ({number(min(ratios))} to {number(max(ratios))})" if len(ratios) > 1 else ""))
+            has_range = len(ratios) > 1 and not math.isnan(ratios[0])
+            row.append(number(statistics.median(ratios)) + (f" ({number(min(ratios))} to {number(max(ratios))})" if has_range else ""))
         rows.append([*row, load.aim])
     print(title, "", *(f"| {' | '.join(row)} |" for row in rows), "", sep="\n", flush=True)
 

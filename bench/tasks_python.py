@@ -5,6 +5,7 @@ Celery acknowledges late, as the other two do, and both peers store their result
 """
 import contextlib
 import itertools
+import math
 import os
 import select
 import signal
@@ -20,10 +21,14 @@ THREADS = 16
 # With its name, this makes 100 bytes of JSON.
 TEXT = "x" * 89
 LARGE_TEXT = "x" * 100_000
+# Each has about 100 bytes of JSON.
+ROWS: list[dict[str, object]] = [
+    {"id": number, "name": f"customer-{number}", "price": number / 8, "paid": number % 2 == 0, "note": "x" * 28} for number in range(1_000)]
 # A worker imports this module too, and gets its part from these variables.
 SIDE = os.environ.get("BENCH_SIDE") or sys.argv[1]
 QUEUE, LOAD = os.environ.get("BENCH_QUEUE", "python"), os.environ.get("BENCH_LOAD")
 BACKLOG, SECONDS = int(os.environ.get("BENCH_BACKLOG", "0")), float(os.environ.get("BENCH_SECONDS", "0"))
+DECLARED = int(os.environ.get("BENCH_DECLARED", "0"))
 
 starts, ends, queue_numbers = itertools.count(1), itertools.count(1), itertools.count()
 first_job: list[float] = []
@@ -33,15 +38,20 @@ def handle(text: str) -> int:
     """Prints the number of tries and the seconds that they took, when the backlog is gone or the time is up."""
     if next(starts) == 1:
         first_job.append(time.monotonic())
-    if LOAD == "wait":
-        time.sleep(0.05)
+    if LOAD in ("wait", "few"):
+        time.sleep(0.05 if LOAD == "wait" else 0.02)
     count, now = next(ends), time.monotonic()
     if len(first_job) == 1 and BACKLOG and (count >= BACKLOG or now - first_job[0] > SECONDS):
         first_job.append(now)
         os.write(1, f"tries {count} {now - first_job[0]}\n".encode())
-    if LOAD == "fail":
+    if LOAD == "fail" or text == "fail":
         raise ConnectionError("The job has failed.")
     return len(text)
+
+
+def report(rows: list[dict[str, object]]) -> list[dict[str, object]]:
+    handle(TEXT)
+    return ROWS[:400]
 
 
 class Keptlog:
@@ -51,6 +61,11 @@ class Keptlog:
         self.name, self.app = name, keptlog.Queue(name)
         self.task: Any = self.app.task(name="handle")(handle)
         self.send, self.result = self.task.send, keptlog.Job.result
+        self.send_rows = self.app.task(name="report")(report).send
+        for number in range(DECLARED if LOAD == "schedules" else 0):
+            self.task.schedule(f"schedule-{number}", cron="0 3 1 1 *", arguments={"text": TEXT})
+        for number in range(DECLARED if LOAD == "figures" else 0):
+            self.app.task(name=f"task-{number}")(handle)
 
     def command(self, threads: int) -> list[str]:
         return ["keptlog", "tasks_python:app", f"--concurrency={threads}", "--log-level=WARNING"]
@@ -61,11 +76,35 @@ class Keptlog:
     def results(self, sent: Any) -> list[int]:
         return list(sent.results())
 
+    def retries(self, count: int) -> float:
+        def send(text: str) -> Any:
+            return self.app.send_many([self.task.with_options(replace=f"name-{number}", backoff="5m").prepare(text) for number in range(count)])
+
+        send("fail")
+        with worker(self):
+            while self.app.counts().retrying < count:
+                time.sleep(0.01)
+            return timed(lambda: self.results(send(TEXT)))
+
+    def schedules(self, count: int) -> float:
+        job, began = self.send(TEXT), time.monotonic()
+        with worker(self, "schedules", declared=count):
+            self.result(job)
+            elapsed = time.monotonic() - began
+            assert len(self.app.schedules()) == count
+        return 1000 * elapsed
+
+    def figures(self, count: int) -> float:
+        with worker(self, "figures", declared=count):
+            self.results(self.app.send_many([self.app.prepare(f"task-{number}", {"text": TEXT}) for number in range(count)]))
+        return statistics.median(timed(self.app.counts) for _ in range(21))
+
 
 class Peer:
     """Neither peer has a bulk send, or waits for many results at once."""
 
     send: Callable[[str], Any]
+    send_rows: Callable[[list[dict[str, object]]], Any]
     result: Callable[[Any], int]
 
     def send_many(self, count: int) -> Any:
@@ -82,6 +121,7 @@ class Celery(Peer):
         self.name, self.app = name, celery.Celery(broker=os.environ["REDIS_URL"], backend=os.environ["REDIS_URL"])
         self.app.conf.update(task_acks_late=True, broker_pool_limit=THREADS, task_default_queue=name)
         self.send, self.result = self.app.task(name="handle")(handle).delay, celery.result.AsyncResult.get
+        self.send_rows = self.app.task(name="report")(report).delay
 
     def command(self, threads: int) -> list[str]:
         return ["celery", "-q", "-A", "tasks_python:app", "worker", "--pool=threads", f"--concurrency={threads}", "--loglevel=ERROR",
@@ -98,6 +138,7 @@ class Dramatiq(Peer):
         self.app.add_middleware(dramatiq.results.Results(backend=backend))
         dramatiq.set_broker(self.app)
         self.send = dramatiq.actor(handle, actor_name="handle", queue_name=name, store_results=True).send
+        self.send_rows = dramatiq.actor(report, actor_name="report", queue_name=name, store_results=True).send
         self.result = lambda message: message.get_result(backend=backend, block=True, timeout=60_000)
 
     def command(self, threads: int) -> list[str]:
@@ -111,9 +152,10 @@ app = shared.app
 
 
 @contextlib.contextmanager
-def worker(queue: Queue, load: str = "", backlog: int = 0, seconds: float = 600, threads: int = THREADS) -> Iterator[subprocess.Popen[bytes]]:
+def worker(queue: Queue, load: str = "", backlog: int = 0, seconds: float = 600, threads: int = THREADS,
+           declared: int = 0) -> Iterator[subprocess.Popen[bytes]]:
     variables = {"BENCH_SIDE": SIDE, "BENCH_QUEUE": queue.name, "BENCH_LOAD": load, "BENCH_BACKLOG": str(backlog), "BENCH_SECONDS": str(seconds),
-                 "C_FORCE_ROOT": "1", "PYTHONWARNINGS": "ignore"}
+                 "BENCH_DECLARED": str(declared), "C_FORCE_ROOT": "1", "PYTHONWARNINGS": "ignore"}
     process = subprocess.Popen([sys.executable, "-m", *queue.command(threads)], cwd=os.path.dirname(__file__), env=os.environ | variables,
                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, bufsize=0, start_new_session=True)
     try:
@@ -148,18 +190,26 @@ def timed(action: Callable[[], object]) -> float:
 
 def time_of(load: str, count: int) -> float:
     queue = make_queue(f"python-{next(queue_numbers)}")
+    if load in ("retries", "schedules", "figures"):
+        return float(getattr(queue, load)(count)) if isinstance(queue, Keptlog) else math.nan
     # The first send connects, and creates Keptlog's queue.
     first = queue.send(TEXT)
     if load == "bulk":
         return timed(lambda: queue.send_many(count))
     if load == "large":
         return timed(lambda: [queue.send(LARGE_TEXT) for _ in range(count)])
+    if load == "objects":
+        return timed(lambda: [queue.send_rows(ROWS) for _ in range(count)])
     if load == "results":
         with worker(queue):
             queue.result(first)
             return timed(lambda: queue.results(queue.send_many(count)))
-    queue.send_many(count - 1)
-    with worker(queue, load, count, threads=200 if load == "wait" else THREADS) as process:
+    if load == "reports":
+        for _ in range(count - 1):
+            queue.send_rows([])
+    else:
+        queue.send_many(count - 1)
+    with worker(queue, load, count, threads={"wait": 200, "few": 8}.get(load, THREADS)) as process:
         return 1000 * tries_of(process)[1]
 
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // One side of bench/tasks.py, which describes the loads. The argument is "keptlog" or "bullmq".
+import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -8,6 +9,8 @@ const CONCURRENCY = 16;
 /** 100 bytes of JSON. */
 const INPUT = { text: "x".repeat(89) };
 const LARGE_RESULT = "x".repeat(40_000);
+/** Each has about 100 bytes of JSON. */
+const ROWS = Array.from({ length: 1_000 }, (_, id) => ({ id, name: `customer-${id}`, price: id / 8, paid: id % 2 === 0, note: "x".repeat(28) }));
 const BATCH_JOBS = 1_000;
 const SENDS_PER_NAME = 100;
 
@@ -20,9 +23,10 @@ async function keptlog() {
       const task = queue.task("measure", (input) => handler(input));
       return {
         queue,
+        task,
         open: () => queue.counts(),
         running: async () => (await queue.counts()).running,
-        send: () => task.send(INPUT),
+        send: (input = INPUT) => task.send(input),
         sendMany: async (options) => (await queue.sendMany(options.map((own) => task.prepare(INPUT, own)))).jobs,
         sendBatch: (count) =>
           queue.sendMany(times(count, () => task.prepare(INPUT)), { last: task.prepare(INPUT) }),
@@ -58,7 +62,7 @@ async function bullmq() {
         handler,
         open: () => queue.waitUntilReady(),
         running: () => queue.getActiveCount(),
-        send: () => queue.add("measure", INPUT),
+        send: (input = INPUT) => queue.add("measure", input),
         sendMany: (options) => queue.addBulk(options.map((own) => ({ ...job, opts: optionsOf(own) }))),
         sendBatch: (count) => flows.add({ ...job, children: times(count, () => job) }),
         result: (sent) => sent.waitUntilFinished(events),
@@ -89,6 +93,7 @@ async function bullmq() {
 const side = await { keptlog, bullmq }[process.argv[2]]();
 const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 const plain = (count) => times(count, () => ({}));
+const median = (numbers) => numbers.toSorted((one, other) => one - other)[numbers.length >> 1];
 const lengthOf = async (input) => ({ length: input.text.length });
 
 async function timed(action) {
@@ -164,6 +169,17 @@ function byId(count, action) {
   });
 }
 
+/** Returns the milliseconds from a worker's start to the result of a job that has been waiting. */
+async function untilFirstResult(queue) {
+  const stopListening = await queue.listen?.();
+  const job = await queue.send();
+  let stop;
+  const elapsed = await timed(() => ((stop = side.work([queue], CONCURRENCY)), queue.result(job)));
+  await stop();
+  await stopListening?.();
+  return elapsed;
+}
+
 const wait = (milliseconds) => () => sleep(milliseconds);
 const timeLoads = {
   wait: (count) => backlog(count, 500, wait(50)),
@@ -178,6 +194,18 @@ const timeLoads = {
     }),
   fail: (count) => backlog(count, CONCURRENCY, () => Promise.reject(new Error("The job has failed."))),
   large: (count) => backlog(count, CONCURRENCY, async () => LARGE_RESULT),
+  reports: (count) => backlog(count, CONCURRENCY, async () => ROWS.slice(0, 400)),
+  objects: (count) =>
+    onQueues(1, lengthOf, {}, (queue) =>
+      timed(async () => {
+        for (let sent = 0; sent < count; sent++) await queue.send({ rows: ROWS });
+      }),
+    ),
+  async start(count) {
+    let sum = 0;
+    for (let turn = 0; turn < count; turn++) sum += await onQueues(1, lengthOf, {}, untilFirstResult);
+    return sum / count;
+  },
   delayed: (count) => sendAndRun(count, (queue) => queue.sendMany(times(count, () => ({ delay: 200 })))),
   bulk: (count) => onQueues(1, lengthOf, {}, (queue) => timed(() => queue.sendMany(plain(count)))),
   results: (count) =>
@@ -207,6 +235,37 @@ const timeLoads = {
       for (let batch = 0; batch < batches; batch++) await queue.sendBatch(BATCH_JOBS);
     });
   },
+};
+
+const failsIfAsked = (input) => (input.fails ? Promise.reject(new Error("The job has failed.")) : lengthOf(input));
+/** Only Keptlog has these. */
+const featureLoads = {
+  retries: (count) =>
+    onQueues(1, failsIfAsked, { backoff: "5m" }, async (own) => {
+      const send = (input) => own.queue.sendMany(times(count, (name) => own.task.prepare(input, { replace: `name-${name}` })));
+      await send({ fails: true });
+      const stop = side.work([own], CONCURRENCY);
+      while ((await own.queue.counts()).retrying < count) await sleep(10);
+      const elapsed = await timed(async () => Promise.all((await send(INPUT)).jobs.map(own.result)));
+      await stop();
+      return elapsed;
+    }),
+  schedules: (count) =>
+    onQueues(1, lengthOf, {}, async (own) => {
+      times(count, (number) => own.task.schedule(`schedule-${number}`, { cron: "0 3 1 1 *", input: INPUT }));
+      const elapsed = await untilFirstResult(own);
+      assert.equal((await own.queue.schedules()).length, count);
+      return elapsed;
+    }),
+  figures: (count) =>
+    onQueues(1, lengthOf, {}, async (own) => {
+      const tasks = times(count, (number) => own.queue.task(`task-${number}`, tries.around(lengthOf)));
+      await own.queue.sendMany(tasks.map((task) => task.prepare(INPUT)));
+      await run([own], count, CONCURRENCY);
+      const reads = [];
+      while (reads.length < 21) reads.push(await timed(() => own.queue.counts()));
+      return median(reads);
+    }),
 };
 
 const shared = side.queue("typescript", tries.around(lengthOf), {});
@@ -246,11 +305,12 @@ const rateLoads = {
     for (const end = performance.now() + seconds * 1000; performance.now() < end; ) trips.push(await timed(trip));
     await stop();
     await stopListening?.();
-    return trips.sort((one, other) => one - other)[trips.length >> 1];
+    return median(trips);
   },
 };
 
 for await (const line of createInterface(process.stdin)) {
   const [load, amount] = line.split(" ");
-  console.log(await { ...timeLoads, ...rateLoads }[load](Number(amount)));
+  const isLacking = load in featureLoads && process.argv[2] !== "keptlog";
+  console.log(isLacking ? NaN : await { ...timeLoads, ...featureLoads, ...rateLoads }[load](Number(amount)));
 }

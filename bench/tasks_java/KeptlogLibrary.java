@@ -62,6 +62,16 @@ final class KeptlogLibrary implements Library.Transactional {
     }
 
     @Override
+    public double feature(String load, int count) throws InterruptedException {
+        var features = new KeptlogFeatures(nextQueue());
+        return switch (load) {
+            case "retries" -> features.retries(count);
+            case "schedules" -> features.schedules(count);
+            default -> features.figures(count);
+        };
+    }
+
+    @Override
     public Worker work(int concurrency, Handler handler) {
         TaskWorker worker = jobs.newWorker()
                 .concurrency(concurrency)

@@ -47,4 +47,9 @@ interface Library {
     void sendMany(List<Integer> numbers);
 
     Worker work(int concurrency, Handler handler);
+
+    /** Returns the milliseconds for one of the loads that only Keptlog's tasks have, and NaN in other libraries. */
+    default double feature(String load, int count) throws InterruptedException {
+        return Double.NaN;
+    }
 }

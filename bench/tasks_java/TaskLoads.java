@@ -47,6 +47,7 @@ final class TaskLoads {
                 });
             case "quick" -> fillAndRun((int) amount, Loads.THREADS, QUICK);
             case "wide" -> fillAndRun((int) amount, 100, QUICK);
+            case "retries", "schedules", "figures" -> library.feature(load, (int) amount);
             case "one" -> sendFor(amount, 1);
             case "many" -> sendFor(amount, Loads.THREADS);
             case "drain" -> drain();
