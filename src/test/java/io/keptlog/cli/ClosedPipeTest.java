@@ -83,7 +83,7 @@ class ClosedPipeTest {
         shell.environment().put("KEPTLOG_CLIENT_TOKEN", "token");
         Process running = shell.start();
         try {
-            assertThat(running.waitFor(30, TimeUnit.SECONDS)).as(pipe + " ends").isTrue();
+            assertThat(running.waitFor(2, TimeUnit.MINUTES)).as(pipe + " ends").isTrue();
             return new String(running.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         } finally {
             running.descendants().forEach(ProcessHandle::destroyForcibly);

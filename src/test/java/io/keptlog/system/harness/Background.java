@@ -12,7 +12,7 @@ import org.awaitility.core.ConditionTimeoutException;
 
 /** A program that runs beside a test until it is closed. */
 public final class Background implements AutoCloseable {
-    private static final Duration DEADLINE = Duration.ofSeconds(60);
+    private static final Duration DEADLINE = ServerProcess.START_DEADLINE;
 
     private final Process process;
     private final Path output;

@@ -25,7 +25,9 @@ public final class ServerProcess implements AutoCloseable {
     public static final Map<String, String> ROOT =
             Map.of("KEPTLOG_ROOT_USERNAME", Client.USERNAME, "KEPTLOG_ROOT_PASSWORD", Client.PASSWORD);
 
-    private static final Duration START_DEADLINE = Duration.ofSeconds(240);
+    /** A start without a cache can take more than a minute while other tests share the processors. */
+    static final Duration START_DEADLINE = Duration.ofSeconds(240);
+
     private static final Pattern PORT = Pattern.compile("Tomcat started on port (\\d+)");
 
     /** On a busy machine a write can take longer than the default of 5 s. An argument overrides this. */
