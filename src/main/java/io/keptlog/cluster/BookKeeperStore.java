@@ -225,6 +225,7 @@ public final class BookKeeperStore implements AutoCloseable {
                 readMemory.unread(),
                 fitness,
                 pauses,
+                brokers::placement,
                 balancer::wake);
         catalog.afterDeletion(logs::stopOtherOwners);
         offsets = new ClusterOffsets(ownership, router, peers, settings.writeTimeout());

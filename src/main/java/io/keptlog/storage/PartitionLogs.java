@@ -31,6 +31,11 @@ public interface PartitionLogs extends AutoCloseable {
      */
     void open(List<PartitionSpec> specs);
 
+    /** Makes no calls. */
+    default Placement placement() {
+        return Placement.ONE_SERVER;
+    }
+
     /** Deletes the files that {@link #prepare} created, because the catalog refused the partitions. */
     void discard(List<PartitionSpec> specs);
 

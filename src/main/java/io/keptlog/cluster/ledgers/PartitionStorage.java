@@ -109,7 +109,11 @@ public final class PartitionStorage {
 
     /** The name of a partition's managed ledger, and of everything else that is stored for this incarnation. */
     public static String name(PartitionSpec spec) {
-        return "keptlog-" + spec.ref().toString().replace('/', '-') + "-" + Long.toHexString(spec.incarnation());
+        return name(spec.ref(), spec.incarnation());
+    }
+
+    public static String name(PartitionRef ref, long incarnation) {
+        return "keptlog-" + ref.toString().replace('/', '-') + "-" + Long.toHexString(incarnation);
     }
 
     /** Creates the record, before the catalog names the partition. Does nothing if it exists. */

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.cluster.ownership;
 
+import io.keptlog.cluster.ledgers.PartitionStorage;
 import io.keptlog.cluster.metadata.ChangeWatch;
 import io.keptlog.cluster.metadata.ClusterMetadata;
 import io.keptlog.domain.Deadline;
+import io.keptlog.storage.Placement;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -420,9 +422,24 @@ public final class Brokers {
      * rendezvous hashing, so a broker that joins or leaves moves only its own share.
      */
     Broker preferredOwner(String partition) {
-        Broker best = self;
+        return preferredOwner(partition, active);
+    }
+
+    /** Returns the preferred owners of partitions as they are now, whichever brokers come or go later. */
+    public Placement placement() {
+        List<Broker> now = active;
+        return now.size() <= 1
+                ? Placement.ONE_SERVER
+                : new Placement(
+                        now.size(),
+                        (ref, incarnation) ->
+                                now.indexOf(preferredOwner(PartitionStorage.name(ref, incarnation), now)));
+    }
+
+    private Broker preferredOwner(String partition, List<Broker> among) {
+        Broker best = among.isEmpty() ? self : among.getFirst();
         long bestScore = Long.MIN_VALUE;
-        for (Broker broker : active) {
+        for (Broker broker : among) {
             long score = score(partition, broker.name());
             if (score > bestScore) {
                 best = broker;

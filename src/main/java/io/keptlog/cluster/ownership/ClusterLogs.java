@@ -21,6 +21,7 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.PartitionLog;
 import io.keptlog.storage.PartitionLog.LogStatus;
 import io.keptlog.storage.PartitionLogs;
+import io.keptlog.storage.Placement;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -28,6 +29,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongUnaryOperator;
+import java.util.function.Supplier;
 import java.util.stream.Gatherers;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -58,6 +60,7 @@ public final class ClusterLogs implements PartitionLogs {
     private final RestoredEnds restored;
     private final FitnessCheck fitness;
     private final Pauses pauses;
+    private final Supplier<Placement> placement;
     private final Runnable partitionsCreated;
     private final Map<PartitionRef, ForwardingLog> logs = new ConcurrentHashMap<>();
     private volatile boolean draining;
@@ -74,7 +77,9 @@ public final class ClusterLogs implements PartitionLogs {
             SharedBytes unread,
             FitnessCheck fitness,
             Pauses pauses,
+            Supplier<Placement> placement,
             Runnable partitionsCreated) {
+        this.placement = placement;
         this.fitness = fitness;
         this.pauses = pauses;
         this.catalog = catalog;
@@ -87,6 +92,11 @@ public final class ClusterLogs implements PartitionLogs {
         this.unread = unread;
         this.restored = storage.restoredEnds();
         this.partitionsCreated = partitionsCreated;
+    }
+
+    @Override
+    public Placement placement() {
+        return placement.get();
     }
 
     @Override

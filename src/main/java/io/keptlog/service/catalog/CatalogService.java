@@ -22,7 +22,6 @@ import io.keptlog.service.OpenLogs;
 import io.keptlog.service.Resize;
 import io.keptlog.service.ResizeGate;
 import io.keptlog.service.catalog.PartitionCreator.Creation;
-import io.keptlog.service.catalog.PartitionCreator.Incarnations;
 import io.keptlog.service.catalog.TopicOption.OptionSpec;
 import io.keptlog.service.catalog.TopicOption.OptionValue;
 import io.keptlog.service.catalog.TopicOption.TopicSettings;
@@ -226,7 +225,8 @@ public final class CatalogService {
             requireFree(parent, name, ABSENT);
             TopicOption.checkReplication(settings, streamOptions.copies(parent.options()));
             long now = Micros.now(clock);
-            List<PartitionEntry> partitions = incarnations.entries(0, (int) partitionsCount, now);
+            List<PartitionEntry> partitions =
+                    incarnations.entries(parent.id(), parent.nextTopicId(), 0, (int) partitionsCount, now);
             var topic = new TopicEntry(
                     parent.id(),
                     parent.nextTopicId(),
@@ -333,7 +333,7 @@ public final class CatalogService {
     /** The entries of the partitions that a topic would gain. Changes nothing. */
     public List<PartitionEntry> morePartitions(TopicEntry current, int count, Incarnations incarnations) {
         int first = countWith(current, count) - count;
-        return incarnations.entries(first, count, Micros.now(clock));
+        return incarnations.entries(current.streamId(), current.id(), first, count, Micros.now(clock));
     }
 
     /** Throws if the topic cannot have so many more partitions. */
@@ -453,8 +453,8 @@ public final class CatalogService {
         Map<Integer, List<PartitionEntry>> byTopic = new TreeMap<>();
         List<PartitionSpec> specs = new ArrayList<>();
         for (TopicEntry topic : topics) {
-            List<PartitionEntry> fresh =
-                    incarnations.entries(0, topic.partitions().size(), now);
+            List<PartitionEntry> fresh = incarnations.entries(
+                    streamId, topic.id(), 0, topic.partitions().size(), now);
             byTopic.put(topic.id(), fresh);
             fresh.forEach(p -> specs.add(topic.spec(p)));
         }
@@ -484,7 +484,7 @@ public final class CatalogService {
                 now,
                 name,
                 TopicOption.forCreation(settings, partitions),
-                incarnations.entries(0, partitions, now),
+                incarnations.entries(stream.id(), id, 0, partitions, now),
                 0,
                 new TreeMap<>(),
                 new TreeMap<>());

@@ -17,14 +17,13 @@ import io.keptlog.storage.PartitionLogs;
 import java.io.UncheckedIOException;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.SplittableRandom;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -69,38 +68,6 @@ public final class PartitionCreator {
 
     record Creation<C extends CatalogChange>(C change, List<PartitionSpec> specs) {}
 
-    /** Gives new partitions their incarnation numbers: the same ones each time that a request is decided. */
-    public static final class Incarnations {
-        private final SplittableRandom random;
-
-        private Incarnations(long seed) {
-            random = new SplittableRandom(seed);
-        }
-
-        /** For a change that will not be recorded. */
-        public static Incarnations forDryRun() {
-            return new Incarnations(0);
-        }
-
-        /** Entries for {@code count} new partitions, numbered from {@code firstId}. */
-        List<PartitionEntry> entries(int firstId, int count, long nowMicros) {
-            var entries = new ArrayList<PartitionEntry>(count);
-            for (int i = 0; i < count; i++) {
-                entries.add(new PartitionEntry(firstId + i, nowMicros, next()));
-            }
-            return entries;
-        }
-
-        /** Random, so that no incarnation is mistaken for another one; 0 means "unknown" in reports. */
-        private long next() {
-            long value = random.nextLong();
-            while (value == 0) {
-                value = random.nextLong();
-            }
-            return value;
-        }
-    }
-
     /** The decided change needs other files than those that were created. */
     private static final class OtherFilesNeeded extends RuntimeException {
         private final transient List<PartitionSpec> specs;
@@ -134,12 +101,13 @@ public final class PartitionCreator {
                     ErrorCode.SERVER_BUSY, "The server is still creating other partitions; nothing was changed.", 1);
         }
         try {
-            long seed = random.nextLong();
+            Supplier<Incarnations> incarnations =
+                    Incarnations.forRequest(random.nextLong(), logs.placement(), catalog.state());
             Deadline deadline = Deadline.in(forFiles);
             List<PartitionSpec> prepared = List.of();
             while (true) {
                 try {
-                    return recordAndOpen(decide, seed, prepared);
+                    return recordAndOpen(decide, incarnations, prepared);
                 } catch (OtherFilesNeeded e) {
                     prepare(e.specs, deadline, forFiles);
                     prepared = e.specs;
@@ -258,10 +226,12 @@ public final class PartitionCreator {
     }
 
     private <C extends CatalogChange> C recordAndOpen(
-            BiFunction<CatalogState, Incarnations, Creation<C>> decide, long seed, List<PartitionSpec> prepared) {
+            BiFunction<CatalogState, Incarnations, Creation<C>> decide,
+            Supplier<Incarnations> incarnations,
+            List<PartitionSpec> prepared) {
         openLogs.opening(prepared);
         try {
-            C change = record(decide, seed, prepared);
+            C change = record(decide, incarnations, prepared);
             open(prepared);
             return change;
         } finally {
@@ -270,12 +240,14 @@ public final class PartitionCreator {
     }
 
     private <C extends CatalogChange> C record(
-            BiFunction<CatalogState, Incarnations, Creation<C>> decide, long seed, List<PartitionSpec> prepared) {
+            BiFunction<CatalogState, Incarnations, Creation<C>> decide,
+            Supplier<Incarnations> incarnations,
+            List<PartitionSpec> prepared) {
         boolean unused = true;
         try {
             C change = catalog.change(
                     state -> {
-                        Creation<C> creation = decide.apply(state, new Incarnations(seed));
+                        Creation<C> creation = decide.apply(state, incarnations.get());
                         if (!creation.specs().equals(prepared)) {
                             throw new OtherFilesNeeded(creation.specs());
                         }

@@ -16,7 +16,7 @@ import io.keptlog.service.CatalogLookup;
 import io.keptlog.service.ChangeWarnings;
 import io.keptlog.service.Micros;
 import io.keptlog.service.catalog.CatalogService;
-import io.keptlog.service.catalog.PartitionCreator.Incarnations;
+import io.keptlog.service.catalog.Incarnations;
 import io.keptlog.service.catalog.TopicOption;
 import io.keptlog.service.catalog.TopicOption.TopicSettings;
 import io.keptlog.service.definitions.Outcome.Resource;
