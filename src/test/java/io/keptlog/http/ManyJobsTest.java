@@ -119,6 +119,24 @@ class ManyJobsTest {
     }
 
     @Test
+    void aJobShowsNoFailuresUntilItHasBeenHandedOutSinceTheLastReset() {
+        WorkGroup group = group(1);
+        send(group, 0, "first");
+        group.say(group.claim(""), "release", "{'outcome': 'retry', 'reason': 'bad', 'detail': 'a stack'}")
+                .expect(200);
+        group.say(group.claim(""), "ack", "{}").expect(200);
+        String lookup = body("", at(0, 0, ""));
+        group.post("/jobs/lookup", lookup).has("/jobs/0/failures/0/detail", "a stack");
+
+        group.post("/reset", "{'to': 'first'}").expect(204);
+
+        assertThat(group.post("/jobs/lookup", lookup).at("/jobs/0/failures").toString())
+                .isEqualTo("[]");
+        assertThat(root.get(group.path() + "/jobs/0/0").at("/failures").toString())
+                .isEqualTo("[]");
+    }
+
+    @Test
     void idsFromLargeSendsAreFoundTogether() {
         WorkGroup group = group(2);
         for (int send = 0; send < 4; send++) {

@@ -146,6 +146,10 @@ public final class HistoryCalls {
         if (!status.isJob()) {
             return status;
         }
+        Job job = machine.state().window.get(call.offset());
+        if (status.open() != null && (job == null || job.mark.isUntouched())) {
+            status = status.asUntouched();
+        }
         Integer total = call.message() == null ? null : call.message().batchJobs();
         if (total != null) {
             status = status.withBatch(machine.state().batches.count(call.offset(), total));

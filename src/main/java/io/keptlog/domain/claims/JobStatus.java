@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param skip null unless the server itself has skipped the job
  * @param label null unless the job's message is gone, and its result says whose it is
  * @param waiting null if the job neither waits nor is tied to other jobs, and while a cluster has brokers of 0.9.0
+ * @param untouched true if the job has not been handed out since its send or the last reset, so it has no failures
  */
 public record JobStatus(
         JobPage.@Nullable Listed open,
@@ -29,35 +30,48 @@ public record JobStatus(
         @Nullable Boolean awaited,
         @Nullable Skip skip,
         @Nullable JobLabel label,
-        @Nullable JobWait waiting) {
+        @Nullable JobWait waiting,
+        @Nullable Boolean untouched) {
     public static final JobStatus NO_JOB = new JobStatus(null, null, false, 0);
 
     public JobStatus(JobPage.@Nullable Listed open, @Nullable JobEnd end, boolean wasMoved, long historyMillis) {
-        this(open, end, wasMoved, historyMillis, null, null, null, null, null, null);
+        this(open, end, wasMoved, historyMillis, null, null, null, null, null, null, null);
     }
 
     public JobStatus withResult(@Nullable JobEnd knownEnd, @Nullable JobResult found) {
-        return new JobStatus(open, knownEnd, wasMoved, historyMillis, found, batch, awaited, skip, label, waiting);
+        return new JobStatus(
+                open, knownEnd, wasMoved, historyMillis, found, batch, awaited, skip, label, waiting, untouched);
     }
 
     public JobStatus withBatch(@Nullable BatchCounts counts) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, counts, awaited, skip, label, waiting);
+        return new JobStatus(
+                open, end, wasMoved, historyMillis, result, counts, awaited, skip, label, waiting, untouched);
     }
 
     public JobStatus asAwaited() {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true, skip, label, waiting);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, true, skip, label, waiting, untouched);
     }
 
     public JobStatus withSkip(@Nullable Skip why) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, why, label, waiting);
+        return new JobStatus(
+                open, end, wasMoved, historyMillis, result, batch, awaited, why, label, waiting, untouched);
     }
 
     public JobStatus withLabel(@Nullable JobLabel ofResult) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, ofResult, waiting);
+        return new JobStatus(
+                open, end, wasMoved, historyMillis, result, batch, awaited, skip, ofResult, waiting, untouched);
     }
 
     public JobStatus withWaiting(@Nullable JobWait wait) {
-        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, label, wait);
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, label, wait, untouched);
+    }
+
+    public JobStatus asUntouched() {
+        return new JobStatus(open, end, wasMoved, historyMillis, result, batch, awaited, skip, label, waiting, true);
+    }
+
+    public boolean mayHaveFailed() {
+        return !Boolean.TRUE.equals(untouched);
     }
 
     /** Returns whether the status holds even if the job's message is gone, which alone names the message's group. */

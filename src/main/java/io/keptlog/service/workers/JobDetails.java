@@ -101,8 +101,9 @@ public final class JobDetails {
      * @param heldBytes what the reply already needs of its {@link ReplyMemory}
      */
     public Reports ofFirst(List<FoundJob> jobs, long heldBytes) {
-        if (jobs.isEmpty()) {
-            return without(jobs);
+        if (jobs.stream().noneMatch(job -> job.status().mayHaveFailed())) {
+            return new Reports(
+                    jobs.stream().map(job -> report(job, null, List.of())).toList(), true);
         }
         long wantedChars = Math.min(
                 FailureService.REPLY_MAX_CHARS,
@@ -117,8 +118,9 @@ public final class JobDetails {
                 Math.clamp(roomBytes / Character.BYTES, FAILURES_MIN_CHARS, FailureService.REPLY_MAX_CHARS),
                 Deadline.inMillis(ASKING_MAX_MILLIS));
         List<FoundJob> first = jobs.subList(0, found.failures().size());
-        return new Reports(
-                reports(first, found.failures()::get, Deadline.inMillis(ASKING_MAX_MILLIS)), found.complete());
+        IntFunction<@Nullable List<Failure>> failed = index ->
+                jobs.get(index).status().mayHaveFailed() ? found.failures().get(index) : List.of();
+        return new Reports(reports(first, failed, Deadline.inMillis(ASKING_MAX_MILLIS)), found.complete());
     }
 
     /** Returns a report for each job that has only what its group knows. It asks no broker, and reads no file. */
@@ -157,8 +159,10 @@ public final class JobDetails {
     }
 
     private List<Failure> failuresOf(FoundJob job, Deadline deadline) {
-        return failures.find(groupOf(job), job.partition(), job.offset(), deadline)
-                .failures();
+        return job.status().mayHaveFailed()
+                ? failures.find(groupOf(job), job.partition(), job.offset(), deadline)
+                        .failures()
+                : List.of();
     }
 
     private Report report(FoundJob job, EndingLog.@Nullable Detail newest, @Nullable List<Failure> failed) {

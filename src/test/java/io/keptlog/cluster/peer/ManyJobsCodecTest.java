@@ -35,7 +35,7 @@ class ManyJobsCodecTest {
         long[] offsets = {3, 1L << 40};
         var label = new JobLabel(new UUID(-1, 2), 3, "resize");
         var done = new JobStatus(
-                null, JobEnd.DONE, false, 5, new JobResult(7, new byte[] {'1'}), null, null, null, label, null);
+                null, JobEnd.DONE, false, 5, new JobResult(7, new byte[] {'1'}), null, null, null, label, null, true);
 
         assertArrives(new ClaimCall.AwaitEnds(offsets, 500, -9), offsets);
         assertArrives(new ClaimCall.KeepResults(1, 2, true), new NeededResults(2, null));
