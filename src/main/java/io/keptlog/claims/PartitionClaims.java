@@ -96,7 +96,7 @@ final class PartitionClaims {
                 deadLetters,
                 copies,
                 results,
-                repeats.new OfGroup(partition, environment.nowMillis()));
+                repeats.new OfGroup(partition, records, environment.nowMillis()));
         this.queue = new QueueCalls(executor, picker, polls, deadLetters);
         this.operators = new OperatorCalls(partition, executor, fetcher, polls, deadLetters, copies, limiter, running);
         this.history = new HistoryCalls(partition, executor, operators, results, running);

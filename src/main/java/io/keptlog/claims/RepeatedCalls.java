@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
+import com.google.common.collect.MapMaker;
 import com.google.common.hash.BloomFilter;
 import com.google.common.hash.Funnels;
 import io.keptlog.claims.steps.GroupPartition;
 import io.keptlog.domain.claims.ClaimCall;
+import io.keptlog.storage.ClaimLog;
+import io.keptlog.storage.PartitionLog;
 import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -31,18 +35,36 @@ final class RepeatedCalls {
     private record Attempt(@Nullable Long id, long untilMillis) {}
 
     private final LinkedHashMap<Key, Attempt> lastAttempts = new LinkedHashMap<>();
+
+    /** A partition gets a new log object whenever this server opens it or takes it over. */
+    private final Map<PartitionLog, Long> servedSince =
+            new MapMaker().weakKeys().makeMap();
+
     private @Nullable BloomFilter<Long> newer;
     private @Nullable BloomFilter<Long> older;
     private long newerUntilMillis;
 
-    /** The requests of one group in one partition, from the time at which this server has loaded that group. */
+    /** Returns the time of this server's first call in the partition, since which no other process has served it. */
+    private long servedSinceMillis(PartitionLog log, long nowMillis) {
+        return servedSince.computeIfAbsent(log, first -> nowMillis);
+    }
+
+    /** The requests of one group in one partition, while this server has that group loaded. */
     final class OfGroup {
         private final GroupPartition partition;
+        private final ClaimLog records;
         private final long sinceMillis;
 
-        OfGroup(GroupPartition partition, long sinceMillis) {
+        /** Whether no other process can have had a request, because that would have left a record. */
+        private final boolean isNew;
+
+        private volatile boolean hasDurableRecord;
+
+        OfGroup(GroupPartition partition, ClaimLog records, long nowMillis) {
             this.partition = partition;
-            this.sinceMillis = sinceMillis;
+            this.records = records;
+            this.sinceMillis = servedSinceMillis(partition.log(), nowMillis);
+            this.isNew = records.position().number() == 0;
         }
 
         /** Returns whether the request may be a repeat. If so, it is now the last attempt. */
@@ -50,11 +72,27 @@ final class RepeatedCalls {
             // Shortly after a restart or a failover, the first attempt may have gone to another process.
             boolean isRepeat = call.isRepeat()
                     || isKnownAfterAdding(call.token(), nowMillis)
-                    || nowMillis - sinceMillis < KEPT_MILLIS;
+                    || (!isNew && nowMillis - sinceMillis < KEPT_MILLIS);
             if (isRepeat) {
                 putLast(key(call.token()), new Attempt(call.attempt(), nowMillis + KEPT_MILLIS), nowMillis);
             }
             return isRepeat;
+        }
+
+        /**
+         * Returns whether the group must have a durable record before a request goes on to other partitions. Otherwise
+         * the next process would take the group for new, and the repeat of that request for a first attempt.
+         */
+        boolean lacksDurableRecord() {
+            return !hasDurableRecord && partition.require().topic().partitions().size() > 1;
+        }
+
+        boolean hasRecord() {
+            return records.position().number() > 0;
+        }
+
+        void recordIsDurable() {
+            hasDurableRecord = true;
         }
 
         /** Keeps the attempts that still wait, or that arrive late, from claiming jobs that no worker would run. */

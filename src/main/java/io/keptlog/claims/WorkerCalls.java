@@ -76,7 +76,18 @@ final class WorkerCalls {
     }
 
     Grant reclaim(ClaimCall.Reclaim call, Deadline deadline) {
-        return grant(machine -> Optional.of(attempt(machine, call)), deadline);
+        boolean needsRecord = repeats.lacksDurableRecord();
+        Step<Grant> step = executor.step(Caller.CLAIMER, deadline, machine -> {
+            if (needsRecord && !repeats.hasRecord()) {
+                machine.changes.requireStoring();
+            }
+            return attempt(machine, call);
+        });
+        if (needsRecord && step.result().isEmpty()) {
+            executor.awaitLease(step, deadline);
+            repeats.recordIsDurable();
+        }
+        return withdrawals.confirm(step.result(), step, deadline);
     }
 
     private Grant grant(Function<ClaimMachine, Optional<Grant>> attempt, Deadline deadline) {

@@ -6,10 +6,13 @@ import static io.keptlog.claims.ClaimsNode.USER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.keptlog.domain.Durability;
+import io.keptlog.domain.catalog.CatalogChange;
+import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.ClaimCall.Release.Outcome;
 import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.claims.GroupOptions;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -50,7 +53,38 @@ class RepeatedCallsTest {
     }
 
     @Test
+    void aNewGroupTakesOnlyAKnownTokenForARepeat() {
+        assertThat(reclaim(1).repeat()).isNull();
+        assertThat(reclaim(2).repeat()).isEqualTo(Grant.Repeat.POSSIBLE);
+    }
+
+    @Test
+    void aRequestOfANewGroupWithSeveralPartitionsMayBeARepeatAfterACrash() {
+        node.catalog.change(state -> new CatalogChange.PartitionsAdded(0, 0, List.of(new PartitionEntry(1, 1, 100))));
+        assertThat(reclaim(1).repeat()).isNull();
+
+        node.kill();
+
+        assertThat(reclaim(2).repeat()).isEqualTo(Grant.Repeat.POSSIBLE);
+    }
+
+    @Test
+    void aGroupThatWasOnlyIdleTakesNoNewTokenForARepeat() {
+        node.produce("a");
+        node.ack(node.claim(1));
+        node.restart(false);
+        node.claim(1);
+        node.passes(600_000);
+        node.tick();
+
+        assertThat(reclaim(1).repeat()).isNull();
+    }
+
+    @Test
     void onlyAKnownTokenIsTakenForARepeatOnceTheGroupHasBeenHereForLong() {
+        node.produce("z");
+        node.ack(node.claim(1));
+        node.kill();
         assertThat(node.call(new ClaimCall.Reclaim(USER, TOKEN + 1, 1, false)).repeat())
                 .isEqualTo(Grant.Repeat.POSSIBLE);
         node.passes(100_000);
@@ -61,7 +95,7 @@ class RepeatedCallsTest {
 
         node.produce("a");
         assertThat(fill(1).repeat()).isEqualTo(Grant.Repeat.OVER);
-        assertThat(fill(2).offsets()).containsExactly(0);
+        assertThat(fill(2).offsets()).containsExactly(1);
     }
 
     @Test
