@@ -180,6 +180,7 @@ final class TrainingRun {
                 new MessageTraining(urls, List.of(BASIC, "Bearer " + token, "Bearer " + issuer.createUser(url, BASIC)));
         messages.run(length.dividedBy(2));
         TaskTraining.run(urls, "Bearer " + token, length.dividedBy(3));
+        ResultTraining.run(urls, token, length);
         AwsTraining.run(urls, BASIC, length);
         EventTraining.run(urls, token, length, ofQueues);
         return messages;
