@@ -50,13 +50,20 @@ final class FilledClaim {
     static Grant of(ClaimMachine machine, Claim claim, boolean leaseExpired) {
         var filled = new FilledClaim();
         List<Job> jobs = machine.transitions.leasedBy(claim);
-        jobs.forEach(filled::add);
+        var offsets = new long[jobs.size()];
+        var deliveries = new int[jobs.size()];
+        for (int i = 0; i < offsets.length; i++) {
+            Job job = jobs.get(i);
+            offsets[i] = job.offset;
+            deliveries[i] = job.deliveries;
+            filled.add(job);
+        }
         List<BatchCounts> batches = machine.state().batches.countEnded(jobs);
         return new Grant(
                 claim.token(),
                 claim.leaseMillis(),
-                jobs.stream().mapToLong(job -> job.offset).toArray(),
-                jobs.stream().mapToInt(job -> job.deliveries).toArray(),
+                offsets,
+                deliveries,
                 machine.intake.takeGaps(),
                 new Grant.Past(leaseExpired, filled.copies, filled.returnedMillis, batches.isEmpty() ? null : batches),
                 null,

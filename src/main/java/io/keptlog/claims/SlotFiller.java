@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims;
 
-import com.google.common.primitives.Longs;
 import io.keptlog.claims.rules.ClaimMachine;
 import io.keptlog.claims.state.Change.Claim;
 import io.keptlog.claims.state.Job;
@@ -12,7 +11,6 @@ import io.keptlog.claims.state.Window.PickRequest;
 import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.claims.ClaimCall;
 import io.keptlog.domain.claims.Grant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +35,8 @@ final class SlotFiller {
     private final int maxJobs;
     private final long token;
 
-    private final List<Long> offsets = new ArrayList<>();
+    private final OffsetRanges.Builder offsets = new OffsetRanges.Builder();
+    private int count;
     private long payloadBytes;
 
     /** @param pick returns null if picking needs another step */
@@ -62,14 +61,14 @@ final class SlotFiller {
         if (first == null) {
             return null;
         }
-        if (first.isEmpty() || !(call.first() || mayJoinOthers(first))) {
+        boolean takesMore = !first.isEmpty() && mayJoinOthers(first);
+        if (first.isEmpty() || !(call.first() || takesMore)) {
             return Grant.NOTHING;
         }
         boolean leaseExpired = first.getFirst().isAloneAfterExpiry();
         boolean alone = first.getFirst().alone;
-        boolean takesMore = mayJoinOthers(first);
         boolean failing = take(first);
-        for (int picks = 1; takesMore && picks < PICKS_MAX && offsets.size() < maxJobs; picks++) {
+        for (int picks = 1; takesMore && picks < PICKS_MAX && count < maxJobs; picks++) {
             // Otherwise the last pick has already taken all jobs that it could.
             boolean mayHaveMore = failing || machine.state().window.count(JobCategory.READY_FAILING) > 0;
             List<Job> further = mayHaveMore ? pickFurther() : List.of();
@@ -81,7 +80,7 @@ final class SlotFiller {
 
     private PickRequest request() {
         return new PickRequest(
-                maxJobs - offsets.size(),
+                maxJobs - count,
                 call.maxBytes() - payloadBytes,
                 prefetches ? PickRequest.Kind.SLOTS_AND_PREFETCH : PickRequest.Kind.SLOTS);
     }
@@ -98,28 +97,35 @@ final class SlotFiller {
 
     /** Jobs whose last reply could not be sent stay among themselves, because one of them may be the cause. */
     private boolean mayJoinOthers(List<Job> jobs) {
+        for (Job job : jobs) {
+            if (job.reason.is(Reason.Cause.UNSENT)) {
+                return false;
+            }
+        }
         Job first = jobs.getFirst();
-        return !first.alone
-                && payloadBytes + first.payloadBytes <= call.maxBytes()
-                && jobs.stream().noneMatch(job -> job.reason.is(Reason.Cause.UNSENT));
+        return !first.alone && payloadBytes + first.payloadBytes <= call.maxBytes();
     }
 
     /** Adds the jobs to the claim, and returns whether they are failing ones. */
     private boolean take(List<Job> jobs) {
         boolean failing = false;
+        boolean runsHooks = Boolean.TRUE.equals(call.onDead());
+        var unmarked = new OffsetRanges.Builder();
         for (Job job : jobs) {
             failing |= job.isFailing();
             offsets.add(job.offset);
             payloadBytes += job.payloadBytes;
+            // Somebody has lowered the group's limit, or this job has had its last delivery through SQS.
+            if (runsHooks
+                    && !job.failedForGood
+                    && job.hasNoTryLeft(machine.options().maxDeliveries())) {
+                unmarked.add(job.offset);
+            }
         }
-        // Somebody has lowered the group's limit, or these jobs have had their last delivery through SQS.
-        OffsetRanges unmarked = OffsetRanges.of(jobs.stream()
-                .filter(job -> Boolean.TRUE.equals(call.onDead())
-                        && !job.failedForGood
-                        && job.hasNoTryLeft(machine.options().maxDeliveries())));
+        count += jobs.size();
         picker.countAsServed(machine, jobs);
         machine.lease(jobs, token);
-        machine.transitions.markFailedForGood(unmarked);
+        machine.transitions.markFailedForGood(unmarked.build());
         return failing;
     }
 
@@ -130,7 +136,7 @@ final class SlotFiller {
                 token,
                 call.userId(),
                 call.leaseMillis(),
-                OffsetRanges.of(Longs.toArray(offsets)),
+                offsets.build(),
                 OffsetRanges.NONE,
                 prefetched ? Claim.Status.PREFETCHED : Claim.Status.OPEN);
         machine.open(claim);

@@ -386,8 +386,7 @@ public final class ClaimMachine {
                 && !claim.open()
                 && Arrays.stream(claim.offsets().toArray())
                         .mapToObj(window::get)
-                        .anyMatch(job ->
-                                job != null && job.mark.equals(claim.mark()) && job.reason.is(Reason.Cause.UNSENT));
+                        .anyMatch(job -> job != null && claim.hasMarked(job) && job.reason.is(Reason.Cause.UNSENT));
         return isWithdrawn ? null : claim;
     }
 
@@ -487,7 +486,7 @@ public final class ClaimMachine {
         if (job.phase == Phase.MOVED && claim.released().contains(offset)) {
             throw expired("Message " + offset + " was released, and is a dead letter. Nothing was acknowledged.");
         }
-        if (!job.mark.equals(claim.mark())) {
+        if (!claim.hasMarked(job)) {
             throw expired(
                     "Message " + offset + " was claimed again after this claim had lost it. Nothing was acknowledged.");
         }

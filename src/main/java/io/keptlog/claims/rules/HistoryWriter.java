@@ -3,8 +3,6 @@ package io.keptlog.claims.rules;
 
 import io.keptlog.claims.state.Change;
 import io.keptlog.claims.state.ClaimState;
-import io.keptlog.claims.state.Job;
-import io.keptlog.claims.state.JobCategory;
 import io.keptlog.claims.state.JobHistory;
 import io.keptlog.claims.state.OffsetRanges;
 import io.keptlog.claims.state.PendingChanges;
@@ -101,17 +99,16 @@ public final class HistoryWriter {
         var ended = new Ended(end);
         for (int range = 0; range < offsets.ranges(); range++) {
             long to = offsets.to(range);
-            for (Job job = window.next(JobCategory.ALL, offsets.from(range));
-                    job != null && job.offset < to;
-                    job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
+            window.forEach(offsets.from(range), to, job -> {
                 boolean wasMoved = job.copy != null;
                 boolean wasCutShort = changes.storesBegunJobs && end != JobEnd.DONE && !wasMoved && job.mayHaveBegun();
                 ended.add(job.offset, job.offset + 1, job.deliveries, wasMoved, wasCutShort);
-            }
+            });
             if (to > window.endOffset()) {
                 ended.add(Math.max(offsets.from(range), window.endOffset()), to, 0, false, false);
             }
         }
+        ended.closeRun();
         if (!ended.spans.isEmpty()) {
             changes.make(new Change.Outcomes(List.copyOf(ended.spans)));
             if (ended.droppedEnd > 0) {
@@ -164,21 +161,36 @@ public final class HistoryWriter {
         /** The exclusive end of the spans for which there was no room. */
         private long droppedEnd;
 
+        private long runFrom;
+        private long runTo;
+        private int runDeliveries;
+
         Ended(JobEnd end) {
             this.end = end;
         }
 
         void add(long from, long to, int deliveries, boolean wasMoved, boolean wasCutShort) {
-            Ending.Run last = runs.peekLast();
-            boolean continues = last != null && last.toOffset() == from && last.deliveries() == deliveries;
-            runs.addLast(new Ending.Run(continues ? runs.removeLast().fromOffset() : from, to, deliveries));
-            if (runs.size() > ClaimCall.MESSAGES_MAX) {
-                runs.removeFirst();
+            if (from != runTo || deliveries != runDeliveries) {
+                closeRun();
+                runFrom = from;
+                runDeliveries = deliveries;
             }
+            runTo = to;
             if (end != JobEnd.DONE || wasMoved) {
                 addSpan(from, to, new JobHistory.Outcome(end, wasMoved, wasCutShort));
             } else if (from < rangedEnd) {
                 addSpan(from, Math.min(to, rangedEnd), JobHistory.Outcome.DONE);
+            }
+        }
+
+        /** Moves the run that is still growing to {@link #runs}. */
+        void closeRun() {
+            if (runFrom < runTo) {
+                runs.addLast(new Ending.Run(runFrom, runTo, runDeliveries));
+                runFrom = runTo;
+            }
+            if (runs.size() > ClaimCall.MESSAGES_MAX) {
+                runs.removeFirst();
             }
         }
 

@@ -6,7 +6,6 @@ import io.keptlog.claims.state.Change;
 import io.keptlog.claims.state.ClaimState;
 import io.keptlog.claims.state.Job;
 import io.keptlog.claims.state.JobCategory;
-import io.keptlog.claims.state.JobCodec;
 import io.keptlog.claims.state.KeyIndex;
 import io.keptlog.claims.state.Now;
 import io.keptlog.claims.state.OffsetRanges;
@@ -209,7 +208,7 @@ public final class JobIntake {
                 // Add one millisecond, because clock readings are rounded down.
                 delayedUntilMillis = appendMillis + options.delayMillis() + 1;
             }
-            ownMillis = deliverAtMillis == 0 ? queueDelay.dueMillis(appendMillis, now.wallMillis()) : deliverAtMillis;
+            ownMillis = ownDueMillis(appendMillis, deliverAtMillis);
         }
         // A message whose append time is wrong must still wait for the delay of earlier messages, or it would overtake
         // them.
@@ -227,6 +226,13 @@ public final class JobIntake {
             job.dueMillis = deliverAtMillis;
         }
         return job;
+    }
+
+    /** Returns the time that the message or its SQS queue asks for, or 0 if there is none. */
+    private long ownDueMillis(long appendMillis, long deliverAtMillis) {
+        return deliverAtMillis != 0 || options.queue() == null
+                ? deliverAtMillis
+                : queueDelay.dueMillis(appendMillis, now.wallMillis());
     }
 
     private boolean hasWrongDate(long appendMillis) {
@@ -255,7 +261,7 @@ public final class JobIntake {
         if (hasWrongDate(appendMillis)) {
             return Math.max(deliverAtMillis, now.wallMillis() + delayWithoutDate(deliverAtMillis));
         }
-        long ownMillis = deliverAtMillis == 0 ? queueDelay.dueMillis(appendMillis, now.wallMillis()) : deliverAtMillis;
+        long ownMillis = ownDueMillis(appendMillis, deliverAtMillis);
         return Math.max(ownMillis, appendMillis + options.delayMillis());
     }
 
@@ -280,7 +286,7 @@ public final class JobIntake {
     /** @param described results of {@link #describe}, in ascending order of their offsets */
     public void add(List<Job> described) {
         if (!described.isEmpty()) {
-            changes.make(new Change.JobsRead(JobCodec.pack(described)));
+            changes.read(described);
         }
     }
 

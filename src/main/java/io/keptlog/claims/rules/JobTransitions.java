@@ -9,7 +9,6 @@ import io.keptlog.claims.state.Change.Transition;
 import io.keptlog.claims.state.ClaimState;
 import io.keptlog.claims.state.DeliveryState;
 import io.keptlog.claims.state.Job;
-import io.keptlog.claims.state.JobCategory;
 import io.keptlog.claims.state.OffsetRanges;
 import io.keptlog.claims.state.PendingChanges;
 import io.keptlog.claims.state.Phase;
@@ -102,6 +101,9 @@ public final class JobTransitions {
 
     /** Moves the jobs to their targets. A cancelled job is running, and must never run again, so it ends as skipped instead. */
     void apply(List<Job> jobs, Function<Job, DeliveryState> target) {
+        if (jobs.isEmpty()) {
+            return;
+        }
         List<Job> goingOn = notCancelled(jobs);
         List<Transition> transitions = ClaimState.transitions(goingOn, job -> {
             DeliveryState next = legal(job, keepingFailure(job, target.apply(job)));
@@ -210,20 +212,17 @@ public final class JobTransitions {
         var jobs = new ArrayList<Job>();
         OffsetRanges offsets = claim.offsets();
         for (int range = 0; range < offsets.ranges(); range++) {
-            long to = offsets.to(range);
-            for (Job job = window.next(JobCategory.ALL, offsets.from(range));
-                    job != null && job.offset < to;
-                    job = job.offset + 1 < to ? window.next(JobCategory.ALL, job.offset + 1) : null) {
+            window.forEach(offsets.from(range), offsets.to(range), job -> {
                 if (holds(claim, job)) {
                     jobs.add(job);
                 }
-            }
+            });
         }
         return jobs;
     }
 
     static boolean holds(Claim claim, Job job) {
-        return job.phase == Phase.CLAIMED && job.mark.equals(claim.mark());
+        return job.phase == Phase.CLAIMED && claim.hasMarked(job);
     }
 
     void endIfEmpty(Claim claim) {

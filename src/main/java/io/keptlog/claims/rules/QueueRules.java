@@ -66,8 +66,12 @@ public final class QueueRules {
      * @return how many jobs became dead letters
      */
     public int redrive(List<Job> picked, int maxDeliveries) {
-        List<Job> exhausted =
-                picked.stream().filter(job -> job.hasNoTryLeft(maxDeliveries)).toList();
+        var exhausted = new ArrayList<Job>();
+        for (Job job : picked) {
+            if (job.hasNoTryLeft(maxDeliveries)) {
+                exhausted.add(job);
+            }
+        }
         transitions.apply(exhausted, DeliveryState::dead);
         return exhausted.size();
     }

@@ -70,27 +70,34 @@ public final class ReportRules {
 
     /**
      * Returns the chosen outcomes by token, in the order of their offsets. If a job has several, the first one counts.
-     * They are usually in that order already, so sorting a list costs far less than a tree would.
      */
     private static Map<Long, List<OfJob>> byClaim(List<Entry> entries, Predicate<JobOutcome> chosen) {
         var claims = new LinkedHashMap<Long, List<OfJob>>();
+        boolean isAscending = true;
         for (Entry entry : entries) {
             if (chosen.test(entry.outcome())) {
                 List<OfJob> jobs = claims.computeIfAbsent(entry.token(), token -> new ArrayList<>());
-                entry.outcome().offsets().forEach(offset -> jobs.add(new OfJob(offset, entry.outcome())));
-            }
-        }
-        claims.replaceAll((token, jobs) -> {
-            jobs.sort(Comparator.comparingLong(OfJob::offset));
-            List<OfJob> firsts = new ArrayList<>(jobs.size());
-            for (OfJob job : jobs) {
-                if (firsts.isEmpty() || firsts.getLast().offset != job.offset) {
-                    firsts.add(job);
+                for (long offset : entry.outcome().offsets()) {
+                    isAscending &= jobs.isEmpty() || jobs.getLast().offset < offset;
+                    jobs.add(new OfJob(offset, entry.outcome()));
                 }
             }
-            return firsts;
-        });
+        }
+        if (!isAscending) {
+            claims.replaceAll((token, jobs) -> sortedFirsts(jobs));
+        }
         return claims;
+    }
+
+    private static List<OfJob> sortedFirsts(List<OfJob> jobs) {
+        jobs.sort(Comparator.comparingLong(OfJob::offset));
+        List<OfJob> firsts = new ArrayList<>(jobs.size());
+        for (OfJob job : jobs) {
+            if (firsts.isEmpty() || firsts.getLast().offset != job.offset) {
+                firsts.add(job);
+            }
+        }
+        return firsts;
     }
 
     private void withdraw(long token) {
@@ -173,7 +180,7 @@ public final class ReportRules {
      */
     private boolean isRepeated(Claim claim, long offset, JobOutcome outcome) {
         Job job = machine.state().window.get(offset);
-        boolean comesAgain = job != null && job.isAlive() && !job.failedForGood && job.mark.equals(claim.mark());
+        boolean comesAgain = job != null && job.isAlive() && !job.failedForGood && claim.hasMarked(job);
         return claim.released().contains(offset) && !(comesAgain && outcome.release() == Release.Outcome.REJECT);
     }
 
@@ -200,6 +207,9 @@ public final class ReportRules {
         } catch (KeptlogException e) {
             outcomes.forEach(one -> refuse(token, one.offset, e.code()));
             return null;
+        }
+        if (outcomes.isEmpty() || claim.offsets().containsAll(outcomes.getFirst().offset, outcomes.getLast().offset)) {
+            return claim;
         }
         Predicate<OfJob> isForeign = one -> !claim.offsets().contains(one.offset);
         outcomes.stream().filter(isForeign).forEach(one -> refuse(token, one.offset, ErrorCode.INVALID_OFFSET));

@@ -77,20 +77,12 @@ public final class BatchHolds {
     }
 
     void apply(Change.Holds change) {
-        for (long offset : change.held().toArray()) {
-            if (window.get(offset) != null) {
-                window.update(offset, job -> job.phase = Phase.HELD);
-            }
-        }
-        for (long offset : change.freed().toArray()) {
-            if (window.get(offset) != null) {
-                window.update(offset, job -> {
-                    job.phase = Phase.WAITING;
-                    // The job's age counts from now, so that its wait for the batch is not blamed on the workers.
-                    job.dueMillis = change.wallMillis();
-                });
-            }
-        }
+        window.update(change.held(), job -> job.phase = Phase.HELD);
+        window.update(change.freed(), job -> {
+            job.phase = Phase.WAITING;
+            // The job's age counts from now, so that its wait for the batch is not blamed on the workers.
+            job.dueMillis = change.wallMillis();
+        });
     }
 
     /** Returns, in ascending order, the last jobs that are among these offsets or whose batches have any of them. */

@@ -50,6 +50,11 @@ public sealed interface Change {
             return Mark.of((int) token);
         }
 
+        /** Returns whether this claim is the last that has had the job. */
+        public boolean hasMarked(Job job) {
+            return job.mark.stored() == (int) token;
+        }
+
         Claim with(OffsetRanges newOffsets, OffsetRanges newReleased) {
             return new Claim(token, userId, leaseMillis, newOffsets, newReleased, status);
         }

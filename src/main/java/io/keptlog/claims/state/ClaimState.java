@@ -24,9 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.LongStream;
 
 /**
  * The durable state of one group in one partition: its unfinished jobs, its claims and its counters. Except in a
@@ -324,7 +322,7 @@ public final class ClaimState {
             case Change.Chained c -> {
                 // The replay has already used it to load the pages.
             }
-            case Change.JobsRead c -> JobCodec.unpack(c.jobs()).forEach(this::read);
+            case Change.JobsRead c -> read(JobCodec.unpack(c.jobs()));
             case Change.Due c -> {
                 int expiredLeases = window.wake(c.wallMillis());
                 totals = new Totals(totals.done(), totals.failed() + expiredLeases);
@@ -359,22 +357,14 @@ public final class ClaimState {
                     removals.putAll(c.originals());
                 }
             }
-            case Change.Returned c -> update(c.offsets(), job -> job.returnedMillis = then.wallMillis());
+            case Change.Returned c -> window.update(c.offsets(), job -> job.returnedMillis = then.wallMillis());
             case Change.Begun c ->
-                update(c.offsets(), job -> {
+                window.update(c.offsets(), job -> {
                     job.begun = true;
                     job.expiresMillis = 0;
                 });
-            case Change.FailedForGood c -> update(c.offsets(), job -> job.failedForGood = true);
+            case Change.FailedForGood c -> window.update(c.offsets(), job -> job.failedForGood = true);
             case Change.BegunBeforeReset c -> begunBeforeReset = c;
-        }
-    }
-
-    private void update(OffsetRanges offsets, Consumer<Job> change) {
-        for (long offset : offsets.toArray()) {
-            if (window.get(offset) != null) {
-                window.update(offset, change);
-            }
         }
     }
 
@@ -400,34 +390,33 @@ public final class ClaimState {
         return new Change.StaySkipped(skippedEpoch, window.ahead.ranges());
     }
 
-    private void read(Job job) {
-        mayHaveJobsFrom(job.offset);
-        if (job.batch != null) {
-            job.batch = batches.fromHistory(job.offset, job.batch.total);
+    /** Applies the {@link Change.JobsRead} of these jobs. */
+    void read(List<Job> jobs) {
+        for (Job job : jobs) {
+            mayHaveJobsFrom(job.offset);
+            if (job.batch != null) {
+                job.batch = batches.fromHistory(job.offset, job.batch.total);
+            }
+            window.read(job);
         }
-        window.read(job);
     }
 
     private void transition(Transition change, long wallMillis) {
         window.extendTo(change.offsets().end());
         DeliveryState to = change.to();
-        for (long offset : change.offsets().toArray()) {
-            if (window.get(offset) != null) {
-                window.update(offset, job -> {
-                    job.dueMillis = dueMillis(job, to, wallMillis);
-                    job.phase = to.phase();
-                    job.deliveries = to.deliveries();
-                    job.alone = to.alone();
-                    job.mark = to.mark();
-                    job.reason = to.reason();
-                    job.failedForGood &= to.phase() != Phase.DEAD;
-                    if (to.deliveries() > 0 && !to.phase().isRunning()) {
-                        // The job has begun, and that must still be known when an operator resets its deliveries.
-                        job.expiresMillis = 0;
-                    }
-                });
+        window.update(change.offsets(), job -> {
+            job.dueMillis = dueMillis(job, to, wallMillis);
+            job.phase = to.phase();
+            job.deliveries = to.deliveries();
+            job.alone = to.alone();
+            job.mark = to.mark();
+            job.reason = to.reason();
+            job.failedForGood &= to.phase() != Phase.DEAD;
+            if (to.deliveries() > 0 && !to.phase().isRunning()) {
+                // The job has begun, and that must still be known when an operator resets its deliveries.
+                job.expiresMillis = 0;
             }
-        }
+        });
     }
 
     private static long dueMillis(Job job, DeliveryState to, long wallMillis) {
@@ -446,18 +435,14 @@ public final class ClaimState {
         // step.
         long endMillis = wallMillis + change.leaseMillis() + Long.signum(change.leaseMillis());
         window.extendTo(change.offsets().end());
-        for (long offset : change.offsets().toArray()) {
-            if (window.get(offset) != null) {
-                window.update(offset, job -> {
-                    job.phase = Phase.RECEIVED;
-                    job.deliveries = change.deliveries();
-                    job.mark = change.mark();
-                    job.userId = change.userId();
-                    job.dueMillis = endMillis;
-                    job.reason = Reason.NONE;
-                });
-            }
-        }
+        window.update(change.offsets(), job -> {
+            job.phase = Phase.RECEIVED;
+            job.deliveries = change.deliveries();
+            job.mark = change.mark();
+            job.userId = change.userId();
+            job.dueMillis = endMillis;
+            job.reason = Reason.NONE;
+        });
     }
 
     private void move(Change.Moved change) {
@@ -520,20 +505,19 @@ public final class ClaimState {
 
     /** Returns one transition for each distinct target state, which covers all the jobs that go to that state. */
     public static List<Transition> transitions(List<Job> jobs, Function<Job, DeliveryState> target) {
-        var alike = new LinkedHashMap<DeliveryState, LongStream.Builder>();
+        var alike = new LinkedHashMap<DeliveryState, OffsetRanges.Builder>();
         DeliveryState last = null;
-        LongStream.Builder ofLast = LongStream.builder();
+        var ofLast = new OffsetRanges.Builder();
         for (Job job : jobs) {
             DeliveryState next = target.apply(job);
-            if (!next.equals(last)) {
+            if (last == null || !next.isPlainlyEqualTo(last)) {
                 last = next;
-                ofLast = alike.computeIfAbsent(next, c -> LongStream.builder());
+                ofLast = alike.computeIfAbsent(next, c -> new OffsetRanges.Builder());
             }
             ofLast.add(job.offset);
         }
         var changes = new ArrayList<Transition>();
-        alike.forEach((to, offsets) ->
-                changes.add(new Transition(OffsetRanges.of(offsets.build().toArray()), to)));
+        alike.forEach((to, offsets) -> changes.add(new Transition(offsets.build(), to)));
         return changes;
     }
 

@@ -28,6 +28,17 @@ public record DeliveryState(Phase phase, int deliveries, boolean alone, Mark mar
         return new DeliveryState(Phase.DEAD, job.deliveries, true, job.mark, 0, job.reason);
     }
 
+    /** Works like {@link #equals}, but is quick before the optimising compiler has got to it, and may miss an equal reason. */
+    @SuppressWarnings("ReferenceEquality")
+    boolean isPlainlyEqualTo(DeliveryState other) {
+        return phase == other.phase
+                && deliveries == other.deliveries
+                && alone == other.alone
+                && mark.equals(other.mark)
+                && delayMillis == other.delayMillis
+                && reason == other.reason;
+    }
+
     /** Returns this state with one delivery less, so that the job's last delivery does not count. */
     public DeliveryState uncounted() {
         return new DeliveryState(phase, deliveries - 1, alone, mark, delayMillis, reason);

@@ -90,7 +90,7 @@ public final class FairQueue {
     }
 
     boolean covers(Job job) {
-        return job.offset < endOffset && (JobCategory.of(job) & category.bit()) != 0;
+        return job.offset < endOffset && category.has(job);
     }
 
     /** Whether the two queues together have more than one key. */

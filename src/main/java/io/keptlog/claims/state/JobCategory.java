@@ -64,6 +64,10 @@ public enum JobCategory {
         return 1 << index();
     }
 
+    boolean has(Job job) {
+        return this == ALL || (of(job) & bit()) != 0;
+    }
+
     /** Returns a bit mask with the {@link #bit} of each category that the job is in. */
     static int of(Job job) {
         int bits = ALL.bit() | (job.read ? 0 : UNREAD.bit()) | (job.isRetrying() ? RETRYING.bit() : 0);

@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class JobPages {
     private static final int OPEN_MAX = 32;
+
+    /** So many further pages stay open for running jobs, which will soon change again. */
+    private static final int OPEN_FOR_RUNNING_MAX = 64;
     /**
      * The number of jobs on a small page. Changing one job unpacks and packs its whole page, so jobs that are used in a
      * scattered order get small pages.
@@ -73,6 +77,12 @@ final class JobPages {
      */
     private @Nullable Page recent;
 
+    /** Null, or a page that is among the {@link #changed} ones and not packed. Most changes follow one on the same page. */
+    private @Nullable Page lastChanged;
+
+    /** The page with the highest offsets, or null if it is not known. It saves a search for each new job. */
+    private @Nullable Page last;
+
     /** @param scattered tells whether consecutive changes are likely to affect jobs with distant offsets */
     JobPages(BooleanSupplier scattered) {
         this.scattered = scattered;
@@ -98,12 +108,16 @@ final class JobPages {
         return job;
     }
 
+    /** Works like {@link #edit} for the job that the last call has returned, without searching for it again. */
+    void editLast() {
+        change(Objects.requireNonNull(recent));
+    }
+
     /** @param offset the offset of the new job, which must be higher than that of every other job */
     Job append(long offset) {
-        Page page = pages.isEmpty() ? null : pages.lastEntry().getValue();
+        Page page = pages.isEmpty() ? null : lastPage();
         if (page == null || open(page).size() >= pageJobs()) {
-            page = new Page(offset);
-            pages.put(offset, page);
+            page = add(offset);
         }
         var job = new Job(offset);
         open(page).add(job);
@@ -115,23 +129,44 @@ final class JobPages {
     void insert(long offset) {
         Page page = pageOf(offset);
         if (page == null || (open(page).size() >= Page.JOBS_MAX && !page.spans(offset))) {
-            page = new Page(offset);
-            pages.put(offset, page);
+            page = add(offset);
         }
         List<Job> jobs = open(page);
         jobs.add(Page.indexOf(jobs, offset), new Job(offset));
         change(page);
     }
 
-    /** Removes the job at this offset, which must exist. */
-    void remove(long offset) {
+    private Page lastPage() {
+        last = last != null ? last : pages.lastEntry().getValue();
+        return last;
+    }
+
+    private Page add(long from) {
+        var page = new Page(from);
+        pages.put(from, page);
+        last = null;
+        return page;
+    }
+
+    /**
+     * Removes the job at this offset, which must exist, and the jobs behind it on its page for as long as they pass the
+     * test. Returns the offset after the last job that it has removed.
+     */
+    long remove(long offset, Predicate<Job> goesToo) {
         Page page = Objects.requireNonNull(pageOf(offset));
         List<Job> jobs = open(page);
-        jobs.remove(Page.indexOf(jobs, offset));
+        int from = Page.indexOf(jobs, offset);
+        int to = from + 1;
+        while (to < jobs.size() && goesToo.test(jobs.get(to))) {
+            to++;
+        }
+        long end = jobs.get(to - 1).offset + 1;
+        jobs.subList(from, to).clear();
         change(page);
         if (jobs.isEmpty()) {
             drop(page);
         }
+        return end;
     }
 
     private @Nullable Page pageOf(long offset) {
@@ -164,6 +199,19 @@ final class JobPages {
         return near != null ? near : search(category, offset);
     }
 
+    /** See {@link Window#forEach}. */
+    void forEach(long from, long to, Consumer<Job> visitor) {
+        long at = from;
+        for (Job first; at < to && (first = next(at)) != null && first.offset < to; ) {
+            List<Job> jobs = Objects.requireNonNull(recent).open();
+            int end = Page.indexOf(jobs, to);
+            for (int index = Page.indexOf(jobs, first.offset); index < end; index++) {
+                visitor.accept(jobs.get(index));
+            }
+            at = end < jobs.size() ? to : jobs.getLast().offset + 1;
+        }
+    }
+
     private @Nullable Job search(JobCategory category, long offset) {
         TreeMap<Long, Page> candidates = pages;
         if (category != JobCategory.ALL) {
@@ -184,7 +232,7 @@ final class JobPages {
     private @Nullable Job nextOn(Page page, JobCategory category, long offset) {
         List<Job> jobs = open(page);
         for (int index = Page.indexOf(jobs, offset); index < jobs.size(); index++) {
-            if ((JobCategory.of(jobs.get(index)) & category.bit()) != 0) {
+            if (category.has(jobs.get(index))) {
                 return jobs.get(index);
             }
         }
@@ -294,26 +342,31 @@ final class JobPages {
     }
 
     private void change(Page page) {
+        if (page == lastChanged) {
+            return;
+        }
         if (page.isPacked()) {
             packedBytes -= page.ownBytes();
             page.markChanged();
             copies.remove(page);
         }
-        if (changed.isEmpty() || changed.getLast() != page) {
-            changed.add(page);
-        }
+        changed.add(page);
+        lastChanged = page;
     }
 
     private void drop(Page page) {
         change(page);
         summarize(page, Summary.EMPTY);
         changed.remove(page);
+        lastChanged = null;
         open.remove(page);
         recent = null;
+        last = null;
         pages.remove(page.from);
     }
 
     private void refresh() {
+        lastChanged = null;
         while (!changed.isEmpty()) {
             Page page = changed.removeFirst();
             summarize(page, Summary.of(page.open()));
@@ -347,11 +400,17 @@ final class JobPages {
         }
     }
 
-    /** Packs the least recently used pages until at most {@link #OPEN_MAX} are open. */
+    /** Packs the least recently used pages until at most {@link #OPEN_MAX} are open, besides those for running jobs. */
     void trim() {
-        while (open.size() > OPEN_MAX) {
+        while (open.size() > OPEN_MAX && open.size() > OPEN_MAX + pagesForRunningJobs()) {
             close(open.getFirst());
         }
+    }
+
+    /** Leaves out the jobs of SQS receives, which can run for hours. The totals may lack the last changes. */
+    private int pagesForRunningJobs() {
+        int claimed = totals[JobCategory.RUNNING.index()] - totals[JobCategory.RECEIVED.index()];
+        return Math.min(OPEN_FOR_RUNNING_MAX, claimed / Page.JOBS_MAX);
     }
 
     void closeAll() {
@@ -377,6 +436,7 @@ final class JobPages {
                 closing = earlier;
             }
         }
+        lastChanged = null;
         if (changed.remove(closing)) {
             summarize(closing, Summary.of(closing.open()));
         }
@@ -429,9 +489,8 @@ final class JobPages {
      */
     List<Job> load(byte[] packed) {
         List<Job> jobs = JobCodec.unpack(packed);
-        var page = new Page(jobs.getFirst().offset);
+        Page page = add(jobs.getFirst().offset);
         page.storedAs(packed);
-        pages.put(page.from, page);
         summarize(page, Summary.of(jobs));
         return jobs;
     }

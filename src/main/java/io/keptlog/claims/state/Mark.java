@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.claims.state;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Identifies the delivery that last had a job. A worker's answer about a job counts only while the job still has the
  * mark of that worker's delivery.
@@ -27,6 +29,17 @@ public record Mark(Kind kind, int stored) {
         return stored == UNTOUCHED.stored
                 ? UNTOUCHED
                 : stored == REQUEUED.stored ? REQUEUED : new Mark(Kind.DELIVERY, stored);
+    }
+
+    /** The kind follows from the bytes. The generated method would be slow in the loops over a claim's jobs. */
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof Mark mark && mark.stored == stored;
+    }
+
+    @Override
+    public int hashCode() {
+        return stored;
     }
 
     public boolean isUntouched() {

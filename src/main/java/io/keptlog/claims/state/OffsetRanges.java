@@ -27,26 +27,52 @@ public final class OffsetRanges {
 
     /** @param offsets the offsets of the set, in any order and possibly with duplicates */
     public static OffsetRanges of(long... offsets) {
-        long[] sorted = offsets.clone();
-        Arrays.sort(sorted);
-        var bounds = new long[2 * sorted.length];
-        int used = 0;
-        for (long offset : sorted) {
-            if (used == 0 || offset > bounds[used - 1]) {
+        var builder = new Builder();
+        for (long offset : offsets) {
+            builder.add(offset);
+        }
+        return builder.build();
+    }
+
+    public static OffsetRanges of(List<Job> jobs) {
+        var builder = new Builder();
+        for (Job job : jobs) {
+            builder.add(job.offset);
+        }
+        return builder.build();
+    }
+
+    /** Collects offsets in any order and possibly with duplicates. Ascending ones need no sorting. Use an object once. */
+    public static final class Builder {
+        private long[] bounds = new long[2];
+        private int used;
+        private boolean isAscending = true;
+
+        public void add(long offset) {
+            if (used == 0 || offset != bounds[used - 1]) {
+                isAscending &= used == 0 || offset > bounds[used - 1];
+                bounds = used == bounds.length ? Arrays.copyOf(bounds, 2 * used) : bounds;
                 bounds[used] = offset;
                 used += 2;
             }
             bounds[used - 1] = offset + 1;
         }
-        return new OffsetRanges(Arrays.copyOf(bounds, used));
-    }
 
-    public static OffsetRanges of(List<Job> jobs) {
-        var offsets = new long[jobs.size()];
-        for (int i = 0; i < offsets.length; i++) {
-            offsets[i] = jobs.get(i).offset;
+        public OffsetRanges build() {
+            var collected = new OffsetRanges(Arrays.copyOf(bounds, used));
+            return isAscending ? collected : sorted(collected.toArray());
         }
-        return of(offsets);
+
+        private static OffsetRanges sorted(long[] offsets) {
+            Arrays.sort(offsets);
+            var builder = new Builder();
+            for (int i = 0; i < offsets.length; i++) {
+                if (i == 0 || offsets[i] != offsets[i - 1]) {
+                    builder.add(offsets[i]);
+                }
+            }
+            return builder.build();
+        }
     }
 
     public static OffsetRanges of(Stream<Job> jobs) {
@@ -101,6 +127,13 @@ public final class OffsetRanges {
     public boolean contains(long offset) {
         int at = Arrays.binarySearch(bounds, offset);
         return at >= 0 ? at % 2 == 0 : (-at - 1) % 2 == 1;
+    }
+
+    /** Returns whether the set has all offsets from {@code first} to {@code last}, inclusive. */
+    public boolean containsAll(long first, long last) {
+        int at = Arrays.binarySearch(bounds, first);
+        int above = at >= 0 ? at + 1 : -at - 1;
+        return above % 2 == 1 && last < bounds[above];
     }
 
     /**

@@ -44,6 +44,17 @@ public final class PendingChanges {
 
     public void make(Change change) {
         state.apply(change, now);
+        keep(change);
+    }
+
+    /** Makes the {@link Change.JobsRead} of these jobs, without unpacking them again. The caller must not use them afterwards. */
+    public void read(List<Job> jobs) {
+        var change = new Change.JobsRead(JobCodec.pack(jobs));
+        state.read(jobs);
+        keep(change);
+    }
+
+    private void keep(Change change) {
         kept.add(change);
         if (change instanceof Change.Derived) {
             derivedBytes += CHANGE_BYTES + (change instanceof Change.JobsRead read ? read.jobs().length : 0);

@@ -109,6 +109,11 @@ public final class Window {
         return Stream.iterate(next(category, fromOffset), Objects::nonNull, job -> next(category, job.offset + 1));
     }
 
+    /** Shows the visitor the jobs from {@code from} up to {@code to}, exclusive. The visitor must not use the window. */
+    public void forEach(long from, long to, Consumer<Job> visitor) {
+        pages.forEach(from, to, visitor);
+    }
+
     public int count(JobCategory category) {
         return pages.count(category);
     }
@@ -308,6 +313,7 @@ public final class Window {
         Multiset<Long> pickedKeys = lines.limits.areOn() && order == Order.KEY ? HashMultiset.create() : null;
         Job head = turns != null ? get(turns.getAsLong()) : next(wanted.among, wanted.fromOffset);
         long bytes = 0;
+        boolean isAscending = true;
         long reach = Long.MAX_VALUE;
         boolean prefetches =
                 wanted.kind == PickRequest.Kind.PREFETCH || wanted.kind == PickRequest.Kind.SLOTS_AND_PREFETCH;
@@ -337,6 +343,7 @@ public final class Window {
                 full = true;
                 break;
             }
+            isAscending &= picked.isEmpty() || picked.getLast().offset < next.offset;
             picked.add(next);
             if (wanted.kind == PickRequest.Kind.SLOTS
                     || (pickedKeys != null && pickedKeys.add(next.key, 1) + 1 >= lines.limits.room(next.key))) {
@@ -353,7 +360,7 @@ public final class Window {
                 followers.add(follower);
             }
         }
-        if (wanted.kind != PickRequest.Kind.RECEIVE || order == Order.NONE) {
+        if (!isAscending && (wanted.kind != PickRequest.Kind.RECEIVE || order == Order.NONE)) {
             picked.sort(BY_OFFSET);
         }
         return new Pick(picked, full || picked.size() == maxMessages);
@@ -378,10 +385,14 @@ public final class Window {
 
     /** Adds the key, size and time of a message that was read from the log. */
     void read(Job seen) {
-        extendTo(seen.offset + 1);
-        Job known = pages.get(seen.offset);
+        extendTo(seen.offset);
+        boolean isNext = seen.offset == end;
+        Job known = isNext ? pages.append(end) : pages.get(seen.offset);
+        if (isNext) {
+            end = ahead.pass(end + 1);
+        }
         if (known != null && !known.read) {
-            update(seen.offset, job -> {
+            update(known, job -> {
                 job.read = true;
                 job.key = seen.key;
                 job.name = seen.name;
@@ -464,7 +475,25 @@ public final class Window {
      * Changes the job at this offset, which must exist, and updates the chain of its key, the {@link NameIndex}, the {@link KeyLines} and their limits to match.
      */
     void update(long offset, Consumer<Job> change) {
-        Job job = pages.edit(offset);
+        update(require(offset), change);
+    }
+
+    /** Changes the jobs at these offsets one by one, and ignores the offsets that have none. */
+    void update(OffsetRanges offsets, Consumer<Job> change) {
+        for (int range = 0; range < offsets.ranges(); range++) {
+            for (long offset = offsets.from(range); offset < offsets.to(range); offset++) {
+                Job job = get(offset);
+                if (job != null) {
+                    update(job, change);
+                }
+            }
+        }
+    }
+
+    /** @param job is the one that the pages have returned last */
+    private void update(Job job, Consumer<Job> change) {
+        long offset = job.offset;
+        pages.editLast();
         long chainBefore = chain(job);
         long keyBefore = job.key;
         NameIndex.Before nameBefore = NameIndex.before(job);
@@ -519,16 +548,20 @@ public final class Window {
             if (job == null || job.offset >= to) {
                 break;
             }
-            if (chain(job) != Job.NO_KEY
-                    || job.name != null
-                    || lines.lineOf(job) != null
-                    || lines.limits.runningKey(job) != Job.NO_KEY) {
+            if (isIndexed(job)) {
                 update(job.offset, same -> same.read = false);
             }
-            pages.remove(job.offset);
-            at = job.offset + 1;
+            at = pages.remove(job.offset, later -> later.offset < to && which.has(later) && !isIndexed(later));
         }
         end = ahead.pass(Math.max(end, to));
+    }
+
+    /** Returns whether a chain, the index of names, a line or a limit may know the job. */
+    private boolean isIndexed(Job job) {
+        return chain(job) != Job.NO_KEY
+                || job.name != null
+                || lines.lineOf(job) != null
+                || lines.limits.runningKey(job) != Job.NO_KEY;
     }
 
     /** Replaces the offsets beyond the window's end that must not become jobs. */

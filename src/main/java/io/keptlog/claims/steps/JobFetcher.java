@@ -392,7 +392,7 @@ public final class JobFetcher {
             } else {
                 job.batch = options.isLast() ? Batch.ofSize(options.batchJobs()) : null;
                 jobs.add(job);
-                taskCache.remember(job.offset, message);
+                taskCache.rememberInStep(job.offset, message);
             }
         }
     }

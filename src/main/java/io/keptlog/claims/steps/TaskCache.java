@@ -28,8 +28,32 @@ public final class TaskCache {
 
     private static final int NAMES_MAX = 2_000;
 
-    /** @param owner identifies a loaded group, because offsets can be reused while a partition is elsewhere */
-    private record Key(Object owner, long number) {}
+    /**
+     * Identifies a loaded group in one partition, because offsets can be reused while the partition is elsewhere. It also knows the
+     * first range of neighbouring jobs without a task, so a group that has no tasks needs no blocks.
+     */
+    static final class Owner {
+        // Only steps write these, and they write the start once, before the end.
+        private volatile long withoutTaskFrom;
+        private volatile long withoutTaskTo;
+
+        boolean knowsOfNoTaskAt(long offset) {
+            return offset < withoutTaskTo && offset >= withoutTaskFrom;
+        }
+
+        /** Returns whether the job without a task at this offset has joined the range. */
+        private boolean addWithoutTask(long offset) {
+            if (withoutTaskTo == 0) {
+                withoutTaskFrom = offset;
+            } else if (offset != withoutTaskTo) {
+                return false;
+            }
+            withoutTaskTo = offset + 1;
+            return true;
+        }
+    }
+
+    private record Key(Owner owner, long number) {}
 
     private static final class Block {
         final @Nullable String[] tasks = new String[BLOCK_JOBS];
@@ -74,18 +98,30 @@ public final class TaskCache {
      * same job write the same values.
      */
     final class Cursor {
-        private final Object owner;
+        private final Owner owner;
         private long number = -1;
         private @Nullable Block block;
 
-        Cursor(Object owner) {
+        Cursor(Owner owner) {
             this.owner = owner;
         }
 
+        /** Works like {@link #remember}, but must be called inside a step. */
+        void rememberInStep(long offset, RecordReader message) {
+            String task = taskOf(message);
+            if (!task.equals(NO_TASK) || !owner.addWithoutTask(offset)) {
+                remember(offset, message, task);
+            }
+        }
+
         void remember(long offset, RecordReader message) {
+            remember(offset, message, taskOf(message));
+        }
+
+        private void remember(long offset, RecordReader message, String task) {
             Block found = blockOf(offset);
             found.appendMillis[slot(offset)] = TimeUnit.MICROSECONDS.toMillis(message.timestampMicros());
-            found.tasks[slot(offset)] = taskOf(message);
+            found.tasks[slot(offset)] = task;
         }
 
         /** Returns null if the job is not remembered. */
@@ -101,7 +137,10 @@ public final class TaskCache {
         private Block blockOf(long offset) {
             if (offset / BLOCK_JOBS != number) {
                 number = offset / BLOCK_JOBS;
-                block = blocks.computeIfAbsent(new Key(owner, number), absent -> new Block());
+                var key = new Key(owner, number);
+                // Unlike a lookup, computeIfAbsent always takes a lock.
+                block = blocks.get(key);
+                block = block != null ? block : blocks.computeIfAbsent(key, absent -> new Block());
             }
             return Objects.requireNonNull(block);
         }

@@ -35,7 +35,7 @@ public final class TaskCounter {
     private final ClaimEnvironment environment;
     private final JobTimer timer;
     private final Shared shared;
-    private final Object cacheOwner = new Object();
+    private final TaskCache.Owner cacheOwner = new TaskCache.Owner();
 
     public TaskCounter(GroupPartition partition, ClaimEnvironment environment, JobTimer timer, Shared shared) {
         this.partition = partition;
@@ -60,6 +60,9 @@ public final class TaskCounter {
         var measure = new Measure(group.options().delayMillis(), step.now, counted);
         TaskCache.Cursor cache = cursor();
         for (Event event : events) {
+            if (cacheOwner.knowsOfNoTaskAt(event.offset())) {
+                continue;
+            }
             Known job = cache.find(event.offset());
             if (job == null) {
                 unknown.add(event);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.service.groups;
 
+import com.google.common.primitives.Ints;
 import io.keptlog.claims.ClaimRouter;
 import io.keptlog.domain.Deadline;
 import io.keptlog.domain.ErrorCode;
@@ -25,7 +26,6 @@ import io.keptlog.storage.Catalog;
 import io.keptlog.storage.Format;
 import io.keptlog.storage.PartitionLog;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -165,9 +165,9 @@ public final class ClaimService {
                 partitionId,
                 taken.group().entry.options().order(),
                 grant,
-                Arrays.stream(grant.deliveries())
-                        .anyMatch(
-                                count -> count >= taken.group().entry.options().maxDeliveries()),
+                grant.deliveries().length > 0
+                        && Ints.max(grant.deliveries())
+                                >= taken.group().entry.options().maxDeliveries(),
                 messages(taken.log(), grant, grant.offsets()),
                 () -> finder.withdraw(taken));
     }
