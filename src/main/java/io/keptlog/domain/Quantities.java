@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain;
 
+import com.google.common.primitives.Ints;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.RoundingMode;
@@ -8,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -103,6 +105,11 @@ public final class Quantities {
     private static Optional<Long> microsWithUnit(String text) {
         if (text.isEmpty() || text.length() > TEXT_MAX_CHARS) {
             return Optional.empty();
+        }
+        // The libraries send such a duration with each request for jobs.
+        Integer millis = text.endsWith("ms") ? Ints.tryParse(text.substring(0, text.length() - 2)) : null;
+        if (millis != null && text.charAt(0) != '-') {
+            return Optional.of(TimeUnit.MILLISECONDS.toMicros(millis));
         }
         BigDecimal total = BigDecimal.ZERO;
         Matcher period = PERIOD.matcher(text);

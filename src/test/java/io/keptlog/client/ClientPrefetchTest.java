@@ -17,6 +17,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
@@ -87,6 +88,29 @@ class ClientPrefetchTest extends ClientFixture {
             release.await();
         }
         handled.add(event);
+    }
+
+    @Test
+    void theJobsOfOneClaimKeepTheirOwnPayloadsAndDeliveryCounts() {
+        direct.admin().createGroup(stream, TOPIC, GROUP, Map.of("backoff", "0s"));
+        // Some are larger than the buffer of a reply.
+        IntFunction<String> text = i -> i + "x".repeat(i % 50 == 7 ? 40_000 : i % 9 * 300);
+        store(IntStream.range(0, JOBS)
+                .mapToObj(i -> Message.text(text.apply(i)))
+                .toList());
+
+        worker(client).start(event -> {
+            if (event.offset() % 7 == 3 && event.deliveryCount() == 1) {
+                throw new IllegalStateException("the first try fails");
+            }
+            handled.add(event);
+        });
+
+        until(() -> handled.size() >= JOBS && group().lag() == 0);
+        assertThat(handled.stream().map(Event::offset)).doesNotHaveDuplicates();
+        assertThat(handled)
+                .allMatch(event -> event.text().equals(text.apply((int) event.offset())))
+                .allMatch(event -> event.deliveryCount() == (event.offset() % 7 == 3 ? 2 : 1));
     }
 
     @Test

@@ -26,6 +26,8 @@ class QuantitiesTest {
         "7 Days, PT168H",
         "1 month, PT730H30M",
         "250 milliseconds, PT0.25S",
+        "0250ms, PT0.25S",
+        "3000000000ms, PT833H20M",
         "0.0001ms, PT0.000001S"
     })
     void readsDurations(String text, Duration expected) {
@@ -34,7 +36,11 @@ class QuantitiesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "P", "PT", "P1DT", "P1H", "-PT1H", "1,5h", "1.5", "1.5.5h", "h", "1h 30", "600000y"})
+    @ValueSource(
+            strings = {
+                "", "P", "PT", "P1DT", "P1H", "-PT1H", "1,5h", "1.5", "1.5.5h", "h", "ms", "-0ms", "+1ms", "1h 30",
+                "600000y"
+            })
     void refusesWhatIsNoDuration(String text) {
         assertThat(Quantities.micros(text)).isEmpty();
     }

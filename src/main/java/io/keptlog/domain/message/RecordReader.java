@@ -8,8 +8,8 @@ import io.keptlog.domain.KeptlogException;
 import io.keptlog.domain.message.MessageBatch.LittleEndian;
 import io.keptlog.domain.message.Slice.RecordRun;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +22,10 @@ import org.jspecify.annotations.Nullable;
 public final class RecordReader {
     private final RecordRun run;
     private final MemorySegment records;
+
+    /** The same bytes. Until the optimising compiler has got to a reader, it reads a buffer several times as fast as a segment. */
+    private final ByteBuffer numbers;
+
     private final long limit;
     private int index = -1;
     private long record;
@@ -34,6 +38,7 @@ public final class RecordReader {
     public RecordReader(RecordRun run) {
         this.run = run;
         this.records = run.records();
+        this.numbers = records.asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
         this.limit = records.byteSize();
     }
 
@@ -47,10 +52,10 @@ public final class RecordReader {
         if (limit - record < RecordLayout.HEADER_BYTES) {
             throw damaged();
         }
-        long length = Integer.toUnsignedLong(records.get(RecordLayout.U32, record + RecordLayout.LENGTH));
-        headersLength = records.get(RecordLayout.U32, record + RecordLayout.HEADERS_LENGTH);
-        payloadLength = records.get(RecordLayout.U32, record + RecordLayout.PAYLOAD_LENGTH);
-        int formAndLength = records.get(RecordLayout.U32, record + RecordLayout.HEADERS_FORM);
+        long length = Integer.toUnsignedLong(u32(record + RecordLayout.LENGTH));
+        headersLength = u32(record + RecordLayout.HEADERS_LENGTH);
+        payloadLength = u32(record + RecordLayout.PAYLOAD_LENGTH);
+        int formAndLength = u32(record + RecordLayout.HEADERS_FORM);
         headersForm = (byte) formAndLength;
         attributesLength = formAndLength >>> RecordLayout.ATTRIBUTES_LENGTH_SHIFT;
         boolean fits = headersLength >= 0
@@ -83,20 +88,20 @@ public final class RecordReader {
 
     /** The client's timestamp, microseconds since the epoch. */
     public long originTimestampMicros() {
-        return records.get(RecordLayout.U64, record + RecordLayout.ORIGIN_TIMESTAMP);
+        return u64(record + RecordLayout.ORIGIN_TIMESTAMP);
     }
 
     public long idHigh() {
-        return records.get(RecordLayout.U64, record + RecordLayout.ID_HIGH);
+        return u64(record + RecordLayout.ID_HIGH);
     }
 
     public long idLow() {
-        return records.get(RecordLayout.U64, record + RecordLayout.ID_LOW);
+        return u64(record + RecordLayout.ID_LOW);
     }
 
     /** The stored CRC32C. */
     public int crc() {
-        return records.get(RecordLayout.U32, record + RecordLayout.CRC);
+        return u32(record + RecordLayout.CRC);
     }
 
     /** The memory to which the positions below refer. */
@@ -147,14 +152,14 @@ public final class RecordReader {
         if (length != Long.BYTES) {
             throw damaged();
         }
-        return records.get(RecordLayout.U64, at + RecordLayout.ATTRIBUTE_PREFIX_BYTES);
+        return u64(at + RecordLayout.ATTRIBUTE_PREFIX_BYTES);
     }
 
     /** False if the message has another {@link Routing.Recipient} than this group. Allocates nothing. */
     public boolean isFor(int groupId) {
         long at = behindKeyAndTime();
         return valueLength(at, RecordLayout.ATTRIBUTE_RECIPIENT) != Integer.BYTES
-                || records.get(RecordLayout.U32, at + RecordLayout.ATTRIBUTE_PREFIX_BYTES) == groupId;
+                || u32(at + RecordLayout.ATTRIBUTE_PREFIX_BYTES) == groupId;
     }
 
     /** See {@link EventAttributes#routingKey}. */
@@ -188,11 +193,11 @@ public final class RecordReader {
     ByteBuffer header(byte[] name) {
         boolean found = false;
         for (long at = next - attributesLength; next - at >= RecordLayout.ATTRIBUTE_PREFIX_BYTES; ) {
-            int type = records.get(ValueLayout.JAVA_BYTE, at);
+            int type = numbers.get((int) at);
             int length = valueLength(at, type);
             at += RecordLayout.ATTRIBUTE_PREFIX_BYTES;
             if (found) {
-                return records.asSlice(at, length).asByteBuffer();
+                return numbers.slice((int) at, length);
             }
             found = type == RecordLayout.ATTRIBUTE_HEADER_NAME && length == name.length && spells(at, name);
             at += length;
@@ -202,7 +207,7 @@ public final class RecordReader {
 
     private boolean spells(long at, byte[] lowerCase) {
         for (int i = 0; i < lowerCase.length; i++) {
-            if (Ascii.toLowerCase((char) records.get(ValueLayout.JAVA_BYTE, at + i)) != lowerCase[i]) {
+            if (Ascii.toLowerCase((char) numbers.get((int) at + i)) != lowerCase[i]) {
                 return false;
             }
         }
@@ -223,10 +228,10 @@ public final class RecordReader {
     /** -1 unless an attribute of this type begins at the position. */
     private int valueLength(long at, int type) {
         long room = next - at - RecordLayout.ATTRIBUTE_PREFIX_BYTES;
-        if (room < 0 || records.get(ValueLayout.JAVA_BYTE, at) != type) {
+        if (room < 0 || numbers.get((int) at) != type) {
             return -1;
         }
-        int length = records.get(RecordLayout.U16, at + 1);
+        int length = numbers.getChar((int) at + 1);
         if (length > room) {
             throw damaged();
         }
@@ -243,6 +248,16 @@ public final class RecordReader {
             throw damaged();
         }
         return attributes;
+    }
+
+    /** The length of the whole record. */
+    public int recordLength() {
+        return (int) (next - record);
+    }
+
+    /** Copies the whole record, which has {@link #recordLength} bytes. */
+    public void copyRecord(byte[] to, int at) {
+        numbers.get((int) record, to, at, recordLength());
     }
 
     /**
@@ -272,6 +287,16 @@ public final class RecordReader {
     }
 
     private byte[] copy(long position, int length) {
-        return records.asSlice(position, length).toArray(ValueLayout.JAVA_BYTE);
+        var bytes = new byte[length];
+        numbers.get((int) position, bytes);
+        return bytes;
+    }
+
+    private int u32(long position) {
+        return numbers.getInt((int) position);
+    }
+
+    private long u64(long position) {
+        return numbers.getLong((int) position);
     }
 }

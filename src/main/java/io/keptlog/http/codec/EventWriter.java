@@ -17,7 +17,6 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -58,8 +57,15 @@ public final class EventWriter {
         }
     }
 
-    /** Writes an object with these members, which must not be empty, and with the list {@code claims}. */
-    public void writeClaims(Map<String, Object> members, List<Claimed> claims, boolean exactBytes, OutputStream out)
+    /**
+     * The members of a reply to {@code POST …/work} besides its claims.
+     *
+     * @param order a word of ASCII letters
+     */
+    public record WorkMembers(List<?> refused, List<?> cancelled, String order, int maxDeliveries) {}
+
+    /** Writes an object with these members, and with the list {@code claims}. */
+    public void writeClaims(WorkMembers members, List<Claimed> claims, boolean exactBytes, OutputStream out)
             throws IOException {
         try (var buffer = new ReplyBuffer(pool, out)) {
             var json = new EventJson(buffer, pool, exactBytes);
@@ -74,9 +80,13 @@ public final class EventWriter {
     }
 
     /** Returns the beginning of an object with these members, up to the first element of its list {@code claims}. */
-    static String beforeClaims(Map<String, Object> members) {
-        String object = ASCII.writeValueAsString(members);
-        return object.substring(0, object.length() - 1) + ",\"claims\":[";
+    static String beforeClaims(WorkMembers members) {
+        return "{\"refused\":" + list(members.refused) + ",\"cancelled\":" + list(members.cancelled) + ",\"order\":\""
+                + members.order + "\",\"max_deliveries\":" + members.maxDeliveries + ",\"claims\":[";
+    }
+
+    private static String list(List<?> elements) {
+        return elements.isEmpty() ? "[]" : ASCII.writeValueAsString(elements);
     }
 
     private static void claim(Claimed claimed, EventJson json, ReplyBuffer buffer) throws IOException {

@@ -2,18 +2,19 @@
 package io.keptlog.http.codec;
 
 import io.keptlog.domain.StoredCompression;
-import io.keptlog.domain.claims.Grant;
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.EventAttributes;
+import io.keptlog.domain.message.RecordReader;
 import io.keptlog.domain.message.Slice.Gap;
 import io.keptlog.domain.message.Slice.RecordRun;
 import io.keptlog.domain.message.Slice.StoredBlock;
 import io.keptlog.service.groups.ClaimService.Claimed;
+import io.keptlog.service.groups.JobMessages;
 import io.keptlog.service.read.EventPage;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.zip.CRC32C;
@@ -76,7 +77,8 @@ public final class RecordsWriter {
      * Writes the jobs of all claims, and then a summary with these members and the list {@code claims}. Each claim must
      * be of another partition, because only that tells the client whose jobs they are.
      */
-    public void writeClaims(Map<String, Object> members, List<Claimed> claims, OutputStream out) throws IOException {
+    public void writeClaims(EventWriter.WorkMembers members, List<Claimed> claims, OutputStream out)
+            throws IOException {
         try (var reply = new Reply(out)) {
             reply.begin();
             var summary = new StringJoiner(",", EventWriter.beforeClaims(members), "]}");
@@ -90,19 +92,77 @@ public final class RecordsWriter {
 
     /** Returns the claim as JSON, without its events. */
     private static String writeJobs(Claimed claimed, Reply reply) throws IOException {
-        Grant grant = claimed.grant();
-        List<Gap> missing = claimed.messages().forEach((index, message, attributes) -> {
-            MemorySegment record = message.recordWith(attributes);
-            reply.section(BinaryForm.RUN, BinaryForm.RUN_HEAD_BYTES + record.byteSize());
-            reply.position(
-                    claimed.partitionId(),
-                    1,
-                    grant.offsets()[index],
-                    message.timestampMicros(),
-                    grant.deliveries()[index]);
-            reply.bytes(record);
-        });
+        List<Gap> missing = claimed.messages().forEach(new JobRuns(claimed, reply));
         return "{" + EventWriter.claimMembers(claimed) + "," + EventWriter.claimGaps(claimed, missing) + "}";
+    }
+
+    /** Writes the jobs of one claim. Neighbours with the same time and delivery count share a run while its head is in the buffer. */
+    private static final class JobRuns implements JobMessages.Visitor<IOException> {
+        private static final int HEAD_BYTES = BinaryForm.SECTION_HEAD_BYTES + BinaryForm.RUN_HEAD_BYTES;
+        private static final int LENGTH_AT = Integer.BYTES;
+        private static final int COUNT_AT = BinaryForm.SECTION_HEAD_BYTES + Integer.BYTES;
+
+        private final int partitionId;
+        private final long[] offsets;
+        private final int[] deliveries;
+        private final Reply reply;
+        private final ReplyBuffer buffer;
+
+        /** The position of the last run's head in the buffer. It means nothing while {@link #count} is 0. */
+        private int headAt;
+
+        /** The number of jobs in the last run, or 0 if no job can join it. */
+        private int count;
+
+        private int firstIndex;
+        private long timeMicros;
+
+        JobRuns(Claimed claimed, Reply reply) {
+            this.partitionId = claimed.partitionId();
+            this.offsets = claimed.grant().offsets();
+            this.deliveries = claimed.grant().deliveries();
+            this.reply = reply;
+            this.buffer = reply.buffer;
+        }
+
+        @Override
+        public void visitOriginal(int index, RecordReader message) throws IOException {
+            if (!joinsLastRun(index, message)) {
+                buffer.room(HEAD_BYTES + message.recordLength());
+                if (!buffer.fits(HEAD_BYTES + message.recordLength())) {
+                    visit(index, message, message.attributes());
+                    return;
+                }
+                headAt = buffer.position();
+                firstIndex = index;
+                timeMicros = message.timestampMicros();
+                writeHead(index, message, message.recordLength());
+            }
+            buffer.record(message);
+            buffer.u32At(headAt + LENGTH_AT, buffer.position() - headAt - BinaryForm.SECTION_HEAD_BYTES);
+            buffer.u32At(headAt + COUNT_AT, ++count);
+        }
+
+        private boolean joinsLastRun(int index, RecordReader message) {
+            return count > 0
+                    && offsets[index] == offsets[firstIndex] + count
+                    && deliveries[index] == deliveries[firstIndex]
+                    && message.timestampMicros() == timeMicros
+                    && buffer.fits(message.recordLength());
+        }
+
+        @Override
+        public void visit(int index, RecordReader message, EventAttributes attributes) throws IOException {
+            MemorySegment record = message.recordWith(attributes);
+            writeHead(index, message, record.byteSize());
+            reply.bytes(record);
+        }
+
+        private void writeHead(int index, RecordReader message, long recordBytes) throws IOException {
+            count = 0;
+            reply.section(BinaryForm.RUN, BinaryForm.RUN_HEAD_BYTES + recordBytes);
+            reply.position(partitionId, 1, offsets[index], message.timestampMicros(), deliveries[index]);
+        }
     }
 
     private static String summary(EventPage page) {

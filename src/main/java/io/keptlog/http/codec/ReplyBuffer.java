@@ -2,6 +2,7 @@
 package io.keptlog.http.codec;
 
 import io.keptlog.domain.message.BufferPool;
+import io.keptlog.domain.message.RecordReader;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.foreign.MemorySegment;
@@ -34,9 +35,9 @@ final class ReplyBuffer implements AutoCloseable {
         this.chunk = pool.take(CHUNK_BYTES);
     }
 
-    /** Makes room for this many bytes, which can then be added without further checks. */
-    private void room(int more) throws IOException {
-        if (bytes.length - length < more) {
+    /** Writes the buffer to the stream unless so many bytes fit. Up to a whole buffer can then be added without further checks. */
+    void room(int more) throws IOException {
+        if (!fits(more)) {
             out.write(bytes, 0, length);
             length = 0;
         }
@@ -71,9 +72,31 @@ final class ReplyBuffer implements AutoCloseable {
     /** Four bytes, little-endian. */
     void u32(int value) throws IOException {
         room(Integer.BYTES);
-        for (int shift = 0; shift < Integer.SIZE; shift += Byte.SIZE) {
-            bytes[length++] = (byte) (value >>> shift);
+        u32At(length, value);
+        length += Integer.BYTES;
+    }
+
+    /** Replaces four bytes that are still in the buffer. */
+    void u32At(int position, int value) {
+        for (int i = 0; i < Integer.BYTES; i++) {
+            bytes[position + i] = (byte) (value >>> (i * Byte.SIZE));
         }
+    }
+
+    /** Returns the position in the buffer at which the next byte goes. */
+    int position() {
+        return length;
+    }
+
+    /** Returns whether so many bytes can be added before the buffer is written to the stream. */
+    boolean fits(int more) {
+        return bytes.length - length >= more;
+    }
+
+    /** Adds a record that {@link #fits}. */
+    void record(RecordReader message) {
+        message.copyRecord(bytes, length);
+        length += message.recordLength();
     }
 
     /** Eight bytes, little-endian. */

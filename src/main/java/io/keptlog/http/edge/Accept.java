@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 import org.springframework.http.InvalidMediaTypeException;
 import org.springframework.http.MediaType;
+import org.springframework.util.ConcurrentLruCache;
 import org.springframework.web.HttpMediaTypeNotAcceptableException;
 
 /**
@@ -26,6 +27,12 @@ public final class Accept {
     private static final Comparator<MediaType> BY_PREFERENCE = Comparator.comparingDouble(MediaType::getQualityValue)
             .thenComparingInt(Accept::specificity)
             .reversed();
+
+    /** Nearly all requests have one of a few headers, which libraries send. */
+    private static final ConcurrentLruCache<String, Accept> REMEMBERED =
+            new ConcurrentLruCache<>(64, Accept::parseAnew);
+
+    private static final int REMEMBERED_MAX_CHARS = 256;
 
     /** The most wanted first; equal ones in the client's order. */
     private final List<MediaType> ranges;
@@ -45,6 +52,10 @@ public final class Accept {
         if (header.equals(MediaType.APPLICATION_JSON_VALUE)) {
             return JSON;
         }
+        return header.length() <= REMEMBERED_MAX_CHARS ? REMEMBERED.get(header) : parseAnew(header);
+    }
+
+    private static Accept parseAnew(String header) {
         List<MediaType> ranges = new ArrayList<>();
         for (String element : elements(header)) {
             MediaType range = range(element);

@@ -290,11 +290,8 @@ class WorkHandler {
 
         private void write() throws IOException {
             GroupOptions options = work.optionsOf(group);
-            var members = new LinkedHashMap<String, Object>();
-            members.put("refused", refused);
-            members.put("cancelled", cancelled);
-            members.put("order", WireValues.word(options.order()));
-            members.put("max_deliveries", options.maxDeliveries());
+            var members = new EventWriter.WorkMembers(
+                    refused, cancelled, WireValues.word(options.order()), options.maxDeliveries());
             var body = new ShortReply(response);
             if (isBinary) {
                 response.setContentType(BinaryForm.TYPE);

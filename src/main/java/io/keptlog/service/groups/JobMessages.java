@@ -79,13 +79,18 @@ public final class JobMessages {
          * @param attributes those of the original
          */
         void visit(int index, RecordReader message, EventAttributes attributes) throws X;
+
+        /** Visits a message that is not a copy. Override this to save decoding its attributes. */
+        default void visitOriginal(int index, RecordReader message) throws X {
+            visit(index, message, message.attributes());
+        }
     }
 
     /** Visits in the order of the offsets, and returns where messages were missing. */
     public <X extends Exception> List<Gap> forEach(Visitor<X> visitor) throws X {
         return new ChosenMessages(log, offsets, atHand)
                 .forEach(
-                        (index, message) -> visitor.visit(index, message, message.attributes()),
+                        visitor::visitOriginal,
                         (gap, from, to) -> gap.reason() == Gap.Reason.RECOVERY || from == to
                                 ? List.of(gap)
                                 : new Deleted<>(gap, from, to, visitor).visit());
@@ -120,7 +125,7 @@ public final class JobMessages {
                 notCarriedBefore(carry.readSome(
                         offsets[next], end, offset -> Arrays.binarySearch(offsets, from, to, offset) >= 0, message -> {
                             notCarriedBefore(message.offset());
-                            visitor.visit(next++, message, message.attributes());
+                            visitor.visitOriginal(next++, message);
                         }));
             }
             notCarriedBefore(end);

@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.List;
@@ -345,11 +346,12 @@ final class LogReader {
     private int divide(MemorySegment body, Blocks blocks) throws DamagedException {
         var crc = new CRC32C();
         ByteBuffer rest = body.asByteBuffer();
+        ByteBuffer numbers = numbersOf(body);
         int at = 0;
         int record = 0;
         for (int block = 1; block < blocks.starts().length; block++) {
             for (int end = Math.min(blocks.header().count(), record + blocks.recordsEach()); record < end; record++) {
-                at += (int) recordLength(body, at, blocks.header());
+                at += (int) recordLength(numbers, at, blocks.header());
             }
             crc.update(rest.limit(at));
             blocks.starts()[block] = at;
@@ -379,15 +381,16 @@ final class LogReader {
      */
     private void takePart(MemorySegment body, FrameHeader header, int end, int skip, int known, long knownAt)
             throws DamagedException {
+        ByteBuffer numbers = numbersOf(body);
         long at = knownAt;
         for (int i = known; i < skip; i++) {
-            at += recordLength(body, at, header);
+            at += recordLength(numbers, at, header);
         }
         long from = at;
         int taken = 0;
         long left = maxBytes - bytes;
         while (skip + taken < end && count + taken < maxMessages && (at - from < left || (count == 0 && taken == 0))) {
-            at += recordLength(body, at, header);
+            at += recordLength(numbers, at, header);
             taken++;
         }
         if (taken > 0) {
@@ -395,12 +398,17 @@ final class LogReader {
         }
     }
 
+    /** Until the optimising compiler has got to a loop, it reads a buffer several times as fast as a segment. */
+    private static ByteBuffer numbersOf(MemorySegment body) {
+        return body.asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+    }
+
     /** A length that does not fit is never followed, even if the checksum is right. */
-    private long recordLength(MemorySegment body, long at, FrameHeader header) throws DamagedException {
-        long left = body.byteSize() - at;
+    private long recordLength(ByteBuffer body, long at, FrameHeader header) throws DamagedException {
+        long left = body.limit() - at;
         long length = left < RecordLayout.HEADER_BYTES
                 ? -1
-                : Integer.toUnsignedLong(body.get(RecordLayout.U32, at + RecordLayout.LENGTH));
+                : Integer.toUnsignedLong(body.getInt((int) at + RecordLayout.LENGTH));
         if (length < RecordLayout.HEADER_BYTES || length > left) {
             throw damaged(header, "its records do not fill their frame");
         }

@@ -136,11 +136,11 @@ record Outcome(
                 while (to < jobs.size() && joins(jobs.get(to), first)) {
                     to++;
                 }
-                element.put(
-                        "offsets",
-                        jobs.subList(from, to).stream()
-                                .mapToLong(job -> job.event.offset())
-                                .toArray());
+                var offsets = new long[to - from];
+                for (int i = 0; i < offsets.length; i++) {
+                    offsets[i] = jobs.get(from + i).event.offset();
+                }
+                element.put("offsets", offsets);
             }
             if (first.outcome().kind != Kind.UNREPORTED) {
                 elements.add(element);

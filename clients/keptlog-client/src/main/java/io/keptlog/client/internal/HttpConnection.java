@@ -64,6 +64,7 @@ final class HttpConnection {
     private String beforePath;
     private boolean reusable;
     private boolean hasResponse;
+    private int lastBodyBytes;
 
     HttpConnection(Endpoint server) throws IOException {
         this.server = server;
@@ -183,7 +184,8 @@ final class HttpConnection {
             if (MessageSupport.canResponseHaveBody(head.getMethod(), response)) {
                 http.receiveResponseEntity(response);
             }
-            Answer answer = HttpMessages.answer(response, request);
+            Answer answer = HttpMessages.answer(response, request, lastBodyBytes);
+            lastBodyBytes = answer.body().length;
             reusable = wasSent
                     && DefaultConnectionReuseStrategy.INSTANCE.keepAlive(head, response, HttpCoreContext.create());
             return answer;

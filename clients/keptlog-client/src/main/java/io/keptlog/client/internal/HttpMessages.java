@@ -93,8 +93,12 @@ final class HttpMessages {
         head.addHeader(name, value);
     }
 
-    /** Reads the whole body, if the response has one. */
-    static Answer answer(ClassicHttpResponse response, Request request) throws IOException {
+    /**
+     * Reads the whole body, if the response has one.
+     *
+     * @param likelyBytes a guess at the length of a body that declares none, which saves copying it while it grows
+     */
+    static Answer answer(ClassicHttpResponse response, Request request, int likelyBytes) throws IOException {
         Map<String, List<String>> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
         for (Header header : response.getHeaders()) {
             headers.computeIfAbsent(header.getName(), name -> new ArrayList<>(1))
@@ -104,7 +108,9 @@ final class HttpMessages {
         request.onHead().accept(head);
         ObjIntConsumer<byte[]> onPart = head.isSuccess() ? request.onPartialBody() : (bytes, length) -> {};
         HttpEntity entity = response.getEntity();
-        byte[] body = entity == null ? new byte[0] : read(entity.getContent(), entity.getContentLength(), onPart);
+        byte[] body = entity == null
+                ? new byte[0]
+                : read(entity.getContent(), entity.getContentLength(), likelyBytes, onPart);
         if (entity != null && body.length == 0 && entity.getContentLength() < 0 && !entity.isChunked()) {
             // For HttpCore, a connection that ends among the headers ends them.
             throw new EOFException();
@@ -113,8 +119,10 @@ final class HttpMessages {
     }
 
     /** @param declared negative if the length is not known */
-    private static byte[] read(InputStream in, long declared, ObjIntConsumer<byte[]> onPart) throws IOException {
-        byte[] body = new byte[(int) (declared < 0 ? UNKNOWN_LENGTH_BYTES : Math.min(declared, TRUSTED_BYTES))];
+    private static byte[] read(InputStream in, long declared, int likely, ObjIntConsumer<byte[]> onPart)
+            throws IOException {
+        byte[] body =
+                new byte[(int) Math.min(declared < 0 ? (long) likely + UNKNOWN_LENGTH_BYTES : declared, TRUSTED_BYTES)];
         int length = 0;
         while (length != declared) {
             if (length == BODY_BYTES_MAX) {
