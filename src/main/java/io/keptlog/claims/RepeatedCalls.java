@@ -44,7 +44,7 @@ final class RepeatedCalls {
     private @Nullable BloomFilter<Long> older;
     private long newerUntilMillis;
 
-    /** Returns the time of this server's first call in the partition, since which no other process has served it. */
+    /** Returns the time of this server's first call in the partition. All later requests have come to this process. */
     private long servedSinceMillis(PartitionLog log, long nowMillis) {
         return servedSince.computeIfAbsent(log, first -> nowMillis);
     }
@@ -55,7 +55,7 @@ final class RepeatedCalls {
         private final ClaimLog records;
         private final long sinceMillis;
 
-        /** Whether no other process can have had a request, because that would have left a record. */
+        /** Whether the group had no record when it was loaded. It then has answered no request in another process. */
         private final boolean isNew;
 
         private volatile boolean hasDurableRecord;
@@ -72,7 +72,7 @@ final class RepeatedCalls {
             // Shortly after a restart or a failover, the first attempt may have gone to another process.
             boolean isRepeat = call.isRepeat()
                     || isKnownAfterAdding(call.token(), nowMillis)
-                    || (!isNew && nowMillis - sinceMillis < KEPT_MILLIS);
+                    || (nowMillis - sinceMillis < KEPT_MILLIS && !(isNew && hasSeveralPartitions()));
             if (isRepeat) {
                 putLast(key(call.token()), new Attempt(call.attempt(), nowMillis + KEPT_MILLIS), nowMillis);
             }
@@ -84,14 +84,20 @@ final class RepeatedCalls {
          * the next process would take the group for new, and the repeat of that request for a first attempt.
          */
         boolean lacksDurableRecord() {
-            return !hasDurableRecord && partition.require().topic().partitions().size() > 1;
+            return (!hasDurableRecord || !hasRecord()) && hasSeveralPartitions();
         }
 
+        /** With one partition, taking a request for a repeat costs nothing, so the group needs no record to avoid that. */
+        private boolean hasSeveralPartitions() {
+            return partition.require().topic().partitions().size() > 1;
+        }
+
+        /** A group loses its records when somebody stores or deletes its offset. */
         boolean hasRecord() {
             return records.position().number() > 0;
         }
 
-        void recordIsDurable() {
+        void noteDurableRecord() {
             hasDurableRecord = true;
         }
 

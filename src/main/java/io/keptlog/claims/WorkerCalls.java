@@ -85,7 +85,7 @@ final class WorkerCalls {
         });
         if (needsRecord && step.result().isEmpty()) {
             executor.awaitLease(step, deadline);
-            repeats.recordIsDurable();
+            repeats.noteDurableRecord();
         }
         return withdrawals.confirm(step.result(), step, deadline);
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.keptlog.domain;
 
-import com.google.common.primitives.Ints;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.RoundingMode;
@@ -28,6 +27,7 @@ public final class Quantities {
     private static final String SIZE_PREFIXES = "kmgtp";
     private static final int DECIMAL_STEP = 1000;
     private static final int BINARY_STEP = 1024;
+    private static final Pattern WHOLE_MILLIS = Pattern.compile("[0-9]{1,9}ms");
     private static final Pattern SPAN = Pattern.compile(NUMBER + " ?([A-Za-z]+) ?");
     private static final Pattern CAPITAL_M = Pattern.compile("(?<=[0-9] ?)M(?![A-Za-z])");
     /** ISO 8601. Each # stands for a number. */
@@ -107,9 +107,8 @@ public final class Quantities {
             return Optional.empty();
         }
         // The libraries send such a duration with each request for jobs.
-        Integer millis = text.endsWith("ms") ? Ints.tryParse(text.substring(0, text.length() - 2)) : null;
-        if (millis != null && text.charAt(0) != '-') {
-            return Optional.of(TimeUnit.MILLISECONDS.toMicros(millis));
+        if (WHOLE_MILLIS.matcher(text).matches()) {
+            return Optional.of(TimeUnit.MILLISECONDS.toMicros(Long.parseLong(text, 0, text.length() - 2, 10)));
         }
         BigDecimal total = BigDecimal.ZERO;
         Matcher period = PERIOD.matcher(text);

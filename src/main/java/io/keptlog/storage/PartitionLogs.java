@@ -31,7 +31,7 @@ public interface PartitionLogs extends AutoCloseable {
      */
     void open(List<PartitionSpec> specs);
 
-    /** Makes no calls. */
+    /** Returns which broker would own a new partition. It asks no other process. */
     default Placement placement() {
         return Placement.ONE_SERVER;
     }

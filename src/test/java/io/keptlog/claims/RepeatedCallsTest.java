@@ -15,6 +15,8 @@ import io.keptlog.domain.claims.GroupOptions;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** All attempts of one request get the same claim, and only the last attempt makes a new one. */
 class RepeatedCallsTest {
@@ -52,17 +54,39 @@ class RepeatedCallsTest {
         assertThat(node.progress().claimed()).isEqualTo(2);
     }
 
+    private void addPartition() {
+        node.catalog.change(state -> new CatalogChange.PartitionsAdded(0, 0, List.of(new PartitionEntry(1, 1, 100))));
+    }
+
     @Test
-    void aNewGroupTakesOnlyAKnownTokenForARepeat() {
+    void aNewGroupWithSeveralPartitionsTakesOnlyAKnownTokenForARepeat() {
+        addPartition();
+
         assertThat(reclaim(1).repeat()).isNull();
         assertThat(reclaim(2).repeat()).isEqualTo(Grant.Repeat.POSSIBLE);
     }
 
-    @Test
-    void aRequestOfANewGroupWithSeveralPartitionsMayBeARepeatAfterACrash() {
-        node.catalog.change(state -> new CatalogChange.PartitionsAdded(0, 0, List.of(new PartitionEntry(1, 1, 100))));
-        assertThat(reclaim(1).repeat()).isNull();
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void theRepeatAfterACrashOvertakesTheFirstRequestOfANewGroup(boolean hasSeveralPartitions) {
+        if (hasSeveralPartitions) {
+            addPartition();
+        }
+        reclaim(1);
+        node.kill();
 
+        assertThat(reclaim(2).repeat()).isEqualTo(Grant.Repeat.POSSIBLE);
+        node.produce("a");
+        assertThat(fill(1).repeat()).isEqualTo(Grant.Repeat.OVER);
+    }
+
+    @Test
+    void aGroupWhoseOffsetWasStoredIsNotTakenForNewAfterACrash() {
+        addPartition();
+        node.call(new ClaimCall.Reclaim(USER, TOKEN + 1, 1, false));
+        node.produce("a");
+        node.offsets.store(node.spec, ClaimsNode.GROUP, 0);
+        reclaim(1);
         node.kill();
 
         assertThat(reclaim(2).repeat()).isEqualTo(Grant.Repeat.POSSIBLE);

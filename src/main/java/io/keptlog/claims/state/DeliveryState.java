@@ -28,7 +28,7 @@ public record DeliveryState(Phase phase, int deliveries, boolean alone, Mark mar
         return new DeliveryState(Phase.DEAD, job.deliveries, true, job.mark, 0, job.reason);
     }
 
-    /** Works like {@link #equals}, but is quick before the optimising compiler has got to it, and may miss an equal reason. */
+    /** A quick test for the loops over many jobs. It compares reasons by identity, so only the answer true is certain. */
     @SuppressWarnings("ReferenceEquality")
     boolean isPlainlyEqualTo(DeliveryState other) {
         return phase == other.phase

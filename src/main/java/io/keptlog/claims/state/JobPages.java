@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * recently used pages hold objects. The others are packed into bytes, so a waiting job takes little heap and no
  * processor time. Not thread-safe.
  *
- * <p>The caller may change a job that {@link #edit} has returned, but only until it next calls a method other than
+ * <p>The caller may change a job after {@link #edit} or {@link #editLast}, but only until it next calls a method other than
  * {@link #get}, {@link #edit} and {@link #append}.
  */
 final class JobPages {
@@ -108,7 +108,7 @@ final class JobPages {
         return job;
     }
 
-    /** Works like {@link #edit} for the job that the last call has returned, without searching for it again. */
+    /** Works like {@link #edit} for the job that {@link #get} or {@link #append} has just returned, without searching for it again. No other call may come in between. */
     void editLast() {
         change(Objects.requireNonNull(recent));
     }

@@ -31,7 +31,7 @@ public record Mark(Kind kind, int stored) {
                 : stored == REQUEUED.stored ? REQUEUED : new Mark(Kind.DELIVERY, stored);
     }
 
-    /** The kind follows from the bytes. The generated method would be slow in the loops over a claim's jobs. */
+    /** Compares only {@link #stored}, which decides the kind. The generated method would be slow in the loops over a claim's jobs. */
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof Mark mark && mark.stored == stored;

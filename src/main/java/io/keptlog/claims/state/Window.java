@@ -490,7 +490,7 @@ public final class Window {
         }
     }
 
-    /** @param job is the one that the pages have returned last */
+    /** @param job must be the one that the pages have just returned, or else the wrong page is marked as changed */
     private void update(Job job, Consumer<Job> change) {
         long offset = job.offset;
         pages.editLast();

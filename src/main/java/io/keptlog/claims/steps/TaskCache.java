@@ -30,7 +30,7 @@ public final class TaskCache {
 
     /**
      * Identifies a loaded group in one partition, because offsets can be reused while the partition is elsewhere. It also knows the
-     * first range of neighbouring jobs without a task, so a group that has no tasks needs no blocks.
+     * first range of neighbouring jobs without a task, which ends for good at the first other message. So a group without tasks needs no blocks.
      */
     static final class Owner {
         // Only steps write these, and they write the start once, before the end.

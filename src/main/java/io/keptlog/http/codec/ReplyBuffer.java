@@ -35,7 +35,7 @@ final class ReplyBuffer implements AutoCloseable {
         this.chunk = pool.take(CHUNK_BYTES);
     }
 
-    /** Writes the buffer to the stream unless so many bytes fit. Up to a whole buffer can then be added without further checks. */
+    /** Writes the buffer to the stream unless so many bytes fit. They then fit, unless they are more than the whole buffer. */
     void room(int more) throws IOException {
         if (!fits(more)) {
             out.write(bytes, 0, length);

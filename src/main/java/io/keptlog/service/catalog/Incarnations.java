@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
 /**
  * Gives new partitions their incarnation numbers. They are random, so that no incarnation is mistaken for another one.
  * In a cluster, the number also decides which broker owns the partition, so this class draws numbers until that is the
- * broker with the fewest. For one decision, on one thread.
+ * broker with the fewest. Use an object for one attempt at a change of the catalog, on one thread.
  */
 public final class Incarnations {
     /** After so many draws for each broker, any owner will do. That happens once in 100,000 times at most. */
@@ -25,7 +25,7 @@ public final class Incarnations {
     private final SplittableRandom random;
     private final Placement placement;
 
-    /** The number of partitions that each broker would own, including those of this decision. */
+    /** The number of partitions that each broker would own, including those that this object has numbered. */
     private final Supplier<int[]> owned;
 
     private Incarnations(long seed, Placement placement, Supplier<int[]> before) {
@@ -63,7 +63,7 @@ public final class Incarnations {
         return entries;
     }
 
-    /** @param added how many of the topic's new partitions each broker has got, which counts before its other partitions */
+    /** @param added how many of the topic's new partitions each broker has got. That takes priority over its number of other partitions */
     private long nextFor(PartitionRef partition, int[] added) {
         int[] all = owned.get();
         int wanted = IntStream.range(0, all.length)

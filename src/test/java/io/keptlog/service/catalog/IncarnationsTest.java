@@ -3,11 +3,11 @@ package io.keptlog.service.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ;
 import io.keptlog.domain.PartitionRef;
 import io.keptlog.domain.catalog.CatalogChange;
 import io.keptlog.domain.catalog.CatalogState;
 import io.keptlog.domain.catalog.TopicEntry.PartitionEntry;
+import io.keptlog.domain.catalog.TopicEntry.TopicOptions;
 import io.keptlog.storage.Placement;
 import java.util.List;
 import java.util.Map;
