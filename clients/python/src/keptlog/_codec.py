@@ -48,6 +48,7 @@ type Converter = Callable[[Any], Any]
 """Converts a value in one direction, and raises TypeError or ValueError if it does not fit."""
 
 _JSON_SCALARS = frozenset((str, int, float, bool, types.NoneType))
+_SCALARS_WITHOUT_FLOAT = _JSON_SCALARS - {float}
 _SCALARS: dict[Any, Any] = {
     **{kind: kind for kind in (str, bool, types.NoneType, uuid.UUID, datetime.timedelta)},
     # As for a type checker, a bool is an int, and an int will do for a float. Each arrives as what it was.
@@ -88,6 +89,8 @@ class Codec:
 
     def __init__(self, hint: Any) -> None:
         self._hint = hint
+        self.plain_types = frozenset(kind for kind in _JSON_SCALARS if hint is kind or hint is Any)
+        """The types whose values are their own JSON, and need no check."""
 
     @functools.cached_property
     def hints(self) -> Hints:
@@ -106,7 +109,7 @@ class Codec:
 
     def dump(self, value: Any) -> Written:
         """Raises TypeError if the value would not arrive unchanged."""
-        if type(value) in _JSON_SCALARS and (self._hint is type(value) or self._hint is Any):
+        if type(value) in self.plain_types:
             return Written(value)
         written = self.try_out(value)
         if written.change:
@@ -182,12 +185,14 @@ def to_json(value: object, what: str, max_bytes: int) -> bytes:
 
 def written_to_json(written: Any, what: str, max_bytes: int) -> bytes:
     """Like `to_json`, but several times as fast, for a value that has only JSON's types."""
-    with contextlib.suppress(pydantic_core.PydanticSerializationError):
+    try:
         encoded = pydantic_core.to_json(written)
-        # Pydantic cannot refuse NaN and infinity. The other encoder decides on those, and words every refusal.
-        has_no_float = type(written) is dict and set(map(type, written.values())) <= _JSON_SCALARS - {float}
-        if len(encoded) <= max_bytes and (has_no_float or (b"NaN" not in encoded and b"Infinity" not in encoded)):
-            return encoded
+    except pydantic_core.PydanticSerializationError:
+        return to_json(written, what, max_bytes)
+    # Pydantic cannot refuse NaN and infinity. The other encoder decides on those, and words every refusal.
+    has_no_float = type(written) is dict and _SCALARS_WITHOUT_FLOAT.issuperset(map(type, written.values()))
+    if len(encoded) <= max_bytes and (has_no_float or (b"NaN" not in encoded and b"Infinity" not in encoded)):
+        return encoded
     return to_json(written, what, max_bytes)
 
 

@@ -67,6 +67,8 @@ class Signature:
         if twice := members.keys() & kwargs.keys():
             raise self._misfit(f"{', '.join(sorted(twice))} is given twice")
         members |= kwargs
+        if members.keys() >= self._required and self._are_plain(members):
+            return Payload(_payload(self._name, members), _flat_members(tuple(members)))
         written = self._convert(members, self._dump, self._dump_rest)
         plain = {name: one.json for name, one in written.items()}
         data = _payload(self._name, plain)
@@ -79,6 +81,12 @@ class Signature:
         marks = (mark.within(name, name) for name, one in written.items() for mark in one.marks)
         headers = _members.to_headers(tree) | _marks.to_headers(marks, plain, f"The arguments of {self._name}")
         return Payload(data, headers)
+
+    def _are_plain(self, members: Mapping[str, Any]) -> bool:
+        for name, value in members.items():
+            if (codec := self._codecs.get(name)) is None or type(value) not in codec.plain_types:
+                return False
+        return True
 
     def decode_arguments(
         self, members: Mapping[str, Any], headers: Mapping[str, Any], ignores: Sequence[_members.Path] = ()
