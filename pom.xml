@@ -44,7 +44,7 @@
     <iggy.version>0.9.0</iggy.version>
     <jmh.version>1.37</jmh.version>
     <!-- Of managed-ledger, and of the BookKeeper that it brings. -->
-    <pulsar.version>5.0.1</pulsar.version>
+    <pulsar.version>5.0.2</pulsar.version>
     <bookkeeper.version>4.18.2</bookkeeper.version>
     <!-- Only ZooKeeper's snapshots and metrics need it; managed-ledger leaves it out. -->
     <snappy.version>1.1.10.13</snappy.version>

@@ -14,7 +14,7 @@
     </dependencies>
   </dependencyManagement>
   <dependencies>
-    <dependency><groupId>org.apache.pulsar</groupId><artifactId>pulsar-broker</artifactId><version>5.0.1</version>
+    <dependency><groupId>org.apache.pulsar</groupId><artifactId>pulsar-broker</artifactId><version>5.0.2</version>
       <exclusions>
         <exclusion><groupId>org.apache.distributedlog</groupId><artifactId>*</artifactId></exclusion>
         <exclusion><groupId>org.apache.bookkeeper</groupId><artifactId>stream-storage-server</artifactId></exclusion>
