@@ -74,6 +74,21 @@ test("logJobs writes one line for each try, with its outcome", async (t) => {
   assert.deepEqual(lines.map((line) => line.replace(/\d+$/, "")).sort(), expected.sort());
 });
 
+test("the log says which job has failed for good", async (t) => {
+  const f = new Fixture(t);
+  const queue = f.queue({ backoff: "1h" });
+  const task = queue.task("t", () => {
+    throw new Error("no");
+  });
+  const [retried, dead] = [await task.send(), await task.send({}, { maxDeliveries: 1 })];
+  f.work(queue);
+  await inState(retried, "retrying");
+  await inState(dead, "dead");
+  assert.deepEqual(f.warningsWith("for good"), [
+    `Keptlog: A job has failed for good: queue=jobs task="t" id=${dead.id} try=1 reason="Error: no"`,
+  ]);
+});
+
 test("the health port answers before the server does, and says whether the worker is connected", async (t) => {
   const [f, proxy, healthPort] = [new Fixture(t), await startProxy(t), await freePort()];
   const queue = f.queue({ client: f.client({ url: proxy.url }) });

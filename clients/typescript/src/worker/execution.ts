@@ -129,6 +129,9 @@ export class Execution {
   /** Never throws. */
   async run(): Promise<Outcome> {
     const outcome = await this.#context.run(() => this.#deliver());
+    if (outcome.outcome !== "done" && this.#endsForGood(outcome)) {
+      this.#warn("A job has failed for good", `reason=${JSON.stringify(outcome.reason)}`);
+    }
     this.#context.end();
     return outcome;
   }
@@ -145,7 +148,11 @@ export class Execution {
     if (end.outcome === "done") return "done";
     if (this.#interruption !== undefined) return "stopped";
     if (goesBack(end)) return "put_off";
-    return end.outcome === "reject" || this.#claimed.delivery.isLast ? "dead" : "failed";
+    return this.#endsForGood(end) ? "dead" : "failed";
+  }
+
+  #endsForGood(end: Release): boolean {
+    return end.outcome === "reject" || (this.#claimed.delivery.isLast && !goesBack(end));
   }
 
   async #deliver(): Promise<Outcome> {
@@ -252,9 +259,7 @@ export class Execution {
   /** The rejection of a job whose last try has ended without `onDead`, as by a crash or a time limit. */
   #spent(): Release {
     const { lastReason, limit } = this.#claimed.delivery;
-    const reason = lastReason || `The job has used up its task's ${limit} deliveries.`;
-    this.#warn("A job has used up its tries", `reason=${JSON.stringify(reason)}`);
-    return { outcome: "reject", reason };
+    return { outcome: "reject", reason: lastReason || `The job has used up its task's ${limit} deliveries.` };
   }
 
   /** The job stays under its lease until the hook has ended, so after a crash the next delivery runs the hook again. */

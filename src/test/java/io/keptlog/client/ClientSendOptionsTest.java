@@ -242,6 +242,20 @@ class ClientSendOptionsTest extends ClientFixture {
     }
 
     @Test
+    void theLogSaysWhichJobHasFailedForGood() {
+        jobs.send(new Act("ok"), SendOptions.maxDeliveries(1));
+        jobs.send(new Act("snooze"), SendOptions.maxDeliveries(1));
+        jobs.send(new Act("fail"), SendOptions.backoff(HOUR));
+        JobHandle<Void> dead = jobs.send(new Act("fail"), SendOptions.maxDeliveries(1));
+
+        worker().drain();
+
+        assertThat(log)
+                .filteredOn(line -> line.contains("for good"))
+                .containsExactly("A job has failed for good: queue=default task=Act id=" + dead.id() + " try=1");
+    }
+
+    @Test
     void aHandlerCanPauseItsQueueForATime() {
         JobQueue queue = jobs.queue("default");
         jobs.sendMany(List.of(new Act("pause"), new Act("ok")));

@@ -69,6 +69,12 @@ final class Chunk extends Run {
             end(job, outcome);
             if (!outcome.isDone()) {
                 takeBackLane(laneOf(job));
+                if (worker.runsHooks() && endsForGood(job, outcome)) {
+                    ClientContext.LOG.log(
+                            Level.ERROR,
+                            "A job has failed for good: queue=" + worker.requests().group + " " + fields(job) + " try="
+                                    + job.tries.count());
+                }
             }
         }
         return handled;
@@ -105,8 +111,7 @@ final class Chunk extends Run {
         String how = switch (outcome.kind()) {
             case DONE -> "done";
             case RETURN, UNSTARTED -> "put_off";
-            case REJECT -> "dead";
-            case RETRY, UNREPORTED -> job.tries.isLast() ? "dead" : "failed";
+            case REJECT, RETRY, UNREPORTED -> endsForGood(job, outcome) ? "dead" : "failed";
         };
         ClientContext.LOG.log(
                 Level.INFO,
@@ -114,6 +119,14 @@ final class Chunk extends Run {
                         + " outcome=" + (wasStopped ? "stopped" : how) + " duration_ms="
                         + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
         return outcome;
+    }
+
+    private static boolean endsForGood(ClaimedJob job, Outcome outcome) {
+        return switch (outcome.kind()) {
+            case DONE, RETURN, UNSTARTED -> false;
+            case REJECT -> true;
+            case RETRY, UNREPORTED -> job.tries.isLast();
+        };
     }
 
     private void warnOfCutTries(ClaimedJob job) {
