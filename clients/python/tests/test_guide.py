@@ -89,7 +89,8 @@ def test_a_guide_for_one_task(tasks, capsys, page, output):
 
 
 def test_the_task_with_its_own_retries(keptlog_server, tasks, capsys):
-    execute(blocks("failed-jobs.md")[0].replace(": ...", ": raise ConnectionError(customer)"), vars(tasks))
+    for block in blocks("failed-jobs.md"):
+        execute(block.replace(": ...", ": raise ConnectionError(customer)"), vars(tasks))
 
     keptlog_server.drain(tasks.reports)
 
