@@ -9,6 +9,7 @@ import io.keptlog.cli.client.ServerCommand;
 import java.lang.reflect.Field;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.springframework.test.util.ReflectionTestUtils;
@@ -19,6 +20,8 @@ import picocli.CommandLine.Model.OptionSpec;
 
 /** What {@code --help} says about every command that is not hidden. */
 final class CommandsPage {
+    private static final Pattern NAME_OR_ID = Pattern.compile("Name or ID of the (stream|topic|group|user)\\.");
+
     private CommandsPage() {}
 
     static Page write() {
@@ -27,6 +30,7 @@ final class CommandsPage {
                 Without a command, or with [settings](settings.md) alone, `keptlog` starts the server. `keptlog COMMAND --help` prints what this
                 page says about a command. Times and sizes take the [units of options](options.md#units), as in `--retry-for 1.5m`. A plain
                 number is seconds or bytes, except in `--from`, where it is an offset. `backup --keep` and the options of topics and groups need a unit.
+                `STREAM`, `TOPIC`, `GROUP` and `USER` are names or IDs, unless a command says otherwise. With `-o json` or `--output json`, a command prints JSON instead of text.
                 """).table("command", "does");
         for (CommandSpec command : below(all.getCommandSpec())) {
             String anchor = command.qualifiedName("-").toLowerCase(Locale.ROOT);
@@ -60,6 +64,9 @@ final class CommandsPage {
                 .replaceAll("\u001b\\[[0-9;]*m", "")
                 .strip()
                 .replaceAll("\\s+", " ");
+        if (command.options().stream().anyMatch(CommandsPage::choosesTextOrJson)) {
+            synopsis = synopsis.replace("[OPTIONS]", "[OPTIONS] [-o json]");
+        }
         String aliases = Stream.of(command.aliases()).map(Page::code).collect(Collectors.joining(", "));
         page.paragraph(code(synopsis) + (aliases.isEmpty() ? "" : " (also " + aliases + ")"))
                 .paragraph(text(command.usageMessage().description()));
@@ -83,12 +90,24 @@ final class CommandsPage {
     }
 
     private static void arguments(Page page, Stream<? extends ArgSpec> arguments) {
-        List<? extends ArgSpec> shown = arguments.filter(one -> !one.hidden()).toList();
+        List<? extends ArgSpec> shown = arguments
+                .filter(one -> !one.hidden() && !choosesTextOrJson(one) && !isNameOrId(one))
+                .toList();
         if (!shown.isEmpty()) {
             page.table("argument", "meaning");
             shown.forEach(one ->
                     page.row(code(name(one)), text(one.description()) + (isRequiredOption(one) ? " Required." : "")));
         }
+    }
+
+    private static boolean choosesTextOrJson(ArgSpec argument) {
+        return text(argument.description()).equals("text (default) or json.");
+    }
+
+    /** The beginning of the page explains these once. */
+    private static boolean isNameOrId(ArgSpec argument) {
+        return argument.isPositional()
+                && NAME_OR_ID.matcher(text(argument.description())).matches();
     }
 
     /** The synopsis shows which positional arguments are required, but not which options. */
