@@ -42,7 +42,7 @@ test("after a time limit, the key's next job waits until the handler has ended",
   await second.result(PATIENCE);
   assert.deepEqual(steps, ["slow has ended", "next has begun"]);
   await assert.rejects(first.result(), { state: "dead", reason: /time limit of 50 ms/ });
-  assert.equal(f.warningsWith(first.id).length, 1);
+  assert.equal(f.warningsWith("has failed:").length, 1);
 });
 
 test("a try that has passed its time limit counts, even if a shutdown gives its job back", async (t) => {
@@ -134,7 +134,7 @@ test("Snooze and Reject keep their meaning inside an AggregateError that has no 
   const [snoozed, rejected, failed] = await Promise.all(jobs.map((job) => job.status()));
   assert.deepEqual([snoozed?.reason, rejected?.state], ["snoozed", "dead"]);
   assert.match(failed?.reason ?? "", /^AggregateError/);
-  assert.equal(f.warningsWith("has failed").length, 2);
+  assert.equal(f.warningsWith("has failed:").length, 2);
 });
 
 test("lastDelivery follows a limit that is changed while the worker runs", async (t) => {

@@ -29,7 +29,7 @@ test("a failure is retried, and its reason and stack reach the server without th
   const failures = JSON.stringify((await job.status()).failures);
   assert.match(failures, /flaky.*Caused by: Error: refused/);
   assert.doesNotMatch(failures + f.warnings.join(), /a-secret/);
-  assert.equal(f.warningsWith(`id=${job.id}`).length, 3);
+  assert.equal(f.warningsWith(`A job has failed: queue=jobs task="fail" id=${job.id}`).length, 3);
 });
 
 test("a handler may throw anything", async (t) => {
