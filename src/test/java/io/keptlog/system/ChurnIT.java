@@ -23,6 +23,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -39,6 +40,7 @@ import tools.jackson.databind.JsonNode;
 class ChurnIT {
     private static final int THREADS = 32;
     private static final int NAMES = 4;
+    private static final int REPEATS_MAX = 10;
     /** A slow disk takes longer for as many changes. */
     private static final Duration CHURN_MAX = Duration.ofMinutes(3);
 
@@ -140,14 +142,24 @@ class ChurnIT {
                 client.post(stream + "/topics", Client.topicJson(name, 1 + random.nextInt(3), "durability", level));
             case 6 -> client.delete(topic);
             case 7 -> client.delete(topic + "/purge");
-            case 8 -> client.post(topic + "/partitions", "{'partitions_count': 1}");
-            case 9 -> client.delete(topic + "/partitions?partitions_count=1");
+            case 8 -> resize(() -> client.post(topic + "/partitions", "{'partitions_count': 1}"));
+            case 9 -> resize(() -> client.delete(topic + "/partitions?partitions_count=1"));
             case 10 -> client.post(topic + "/consumer-groups", "{'name': 'g'}");
             case 11 -> client.delete(topic + "/consumer-groups/g");
             case 12 -> client.tryPoll(topic, 0, 0, 100);
             case 13 -> client.storeOffset(topic, 0, "reader", 0);
             default -> client.tryProduce(topic, 0, List.of("one", "two"));
         };
+    }
+
+    /** A resize asks for a repeat if another request has changed its topic since the jobs were counted. A repeat must then settle it. */
+    private static Reply resize(Supplier<Reply> request) {
+        Reply reply = request.get();
+        for (int repeats = 0; repeats < REPEATS_MAX && reply.status() == 503; repeats++) {
+            assertThat(reply.text("/reason")).endsWith("Nothing was changed.");
+            reply = request.get();
+        }
+        return reply;
     }
 
     /** Lists, details, messages and files tell the same story, and a new life of each name is empty. */
