@@ -24,7 +24,7 @@ import org.springframework.core.env.SystemEnvironmentPropertySource;
 public final class SettingsSources {
     /** Where the data is if no setting says so. The Debian unit sets it. */
     public static final String DEFAULT_DATA_DIR = "KEPTLOG_DEFAULT_DATA_DIR";
-    /** The system property that names the jar if an unpacked copy of it runs; empty = read no files beside the jar. */
+    /** The system property that names the jar if an unpacked or moved copy of it runs; empty = read no files beside the jar. */
     static final String JAR = "io.keptlog.jar";
     /** The name of the source that {@link #DEFAULT_DATA_DIR} becomes. */
     private static final String OF_PACKAGE = "defaults of the package";
