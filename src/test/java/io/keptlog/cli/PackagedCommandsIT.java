@@ -93,7 +93,10 @@ class PackagedCommandsIT {
                     (eval "$(grep ^export dev.out)"; keptlog queue create "$KEPTLOG_CLIENT_STREAM" jobs)
                     kill $!
                     wait $! || [ $? = 143 ]""", "/000000000000/jobs"),
-            new Case("drill", "keptlog drill --directory . --kills 1 --seconds 1", "acknowledged"),
+            // The servers of this command and the next would not start if they read the real server's settings.
+            new Case("drill", """
+                    echo keptlog.flush-age=wrong > application.properties
+                    SPRING_CONFIG_IMPORT=file:application.properties keptlog drill --directory . --kills 1 --seconds 1""", "acknowledged"),
             new Case("dev-cluster", """
                     keptlog dev-cluster --bookies=2 --brokers=1 --port=0 > cluster.out 2>&1 &
                     until grep -s 'is ready' cluster.out; do kill -0 $! || { cat cluster.out; exit 1; }; sleep 0.2; done""", "dev-cluster is ready"));

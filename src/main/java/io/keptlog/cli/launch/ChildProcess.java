@@ -62,8 +62,8 @@ final class ChildProcess implements AutoCloseable {
                         || option.startsWith("-XX:TieredStopAtLevel=")
                         || option.startsWith("-Dio.keptlog.test."))
                 .forEach(command::add);
-        // The settings beside the jar are those of the real server.
-        command.add("-Dio.keptlog.jar=");
+        // The files of settings in the working directory and beside the jar are those of the real server.
+        command.add("-Dspring.config.location=classpath:/application.yaml");
         command.addAll(jvmOptions);
         String classPath = System.getProperty("java.class.path", "");
         boolean isJar = classPath.endsWith(".jar") && !classPath.contains(File.pathSeparator);

@@ -317,6 +317,7 @@ public final class DrillCommand implements Callable<Integer> {
                             .keySet()
                             .removeIf(variable -> variable.startsWith("KEPTLOG_")
                                     || variable.startsWith("IGGY_")
+                                    || variable.startsWith("SPRING_")
                                     || variable.startsWith("SERVER_"));
                     environment.put("KEPTLOG_ROOT_USERNAME", USERNAME);
                     environment.put("KEPTLOG_ROOT_PASSWORD", password);
