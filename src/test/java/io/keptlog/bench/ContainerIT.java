@@ -72,7 +72,7 @@ class ContainerIT {
         assertThat(Files.getFileStore(directory).getUsableSpace())
                 .as("bytes that are free on the disk")
                 .isGreaterThan(3L * GIBIBYTES << 30);
-        var image = new ImageCommands(UnpackedJar.imageCommand("ENTRYPOINT"), UnpackedJar.imageCommand("CMD"));
+        var image = new ImageCommands(UnpackedJar.singleServerOfImage(directory), UnpackedJar.imageCommand("CMD"));
         BinaryOperator<Usage> larger = BinaryOperator.maxBy(Comparator.comparingLong(Usage::withoutFilePages));
         try (MemoryGroup group = MemoryGroup.make(LIMIT);
                 var memory = new Sampler(50, () -> most.accumulateAndGet(group.usage(), larger))) {

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -20,6 +21,9 @@ import tools.jackson.databind.json.JsonMapper;
 public final class UnpackedJar {
     /** Of the packages' options, a cache needs only this one. */
     private static final String HEADERS = "-XX:+UseCompactObjectHeaders";
+
+    /** The package's runtime may lack the second compiler, whose memory the image's server must have room for. */
+    private static final String BOTH_COMPILERS = "-XX:TieredStopAtLevel=4";
 
     static final String FIRST_COMPILER_ONLY = "-XX:TieredStopAtLevel=";
     static final String QUICK_HASHES = "-D" + Pbkdf2Passwords.ITERATIONS_PROPERTY + "=";
@@ -96,6 +100,38 @@ public final class UnpackedJar {
      * @param instruction ENTRYPOINT, or CMD for the health check
      */
     public static List<String> imageCommand(String instruction) throws IOException {
+        return imageCommand(instruction, cache(Tarball.home()));
+    }
+
+    /**
+     * Trains a cache in the directory as {@code Dockerfile} does for a single server, and returns the entry point that
+     * uses it. The package's cache also has the classes of a cluster, which take more memory.
+     */
+    public static List<String> singleServerOfImage(Path directory) throws IOException {
+        Path home = Tarball.home();
+        Path cache = directory.resolve("keptlog.aot");
+        Shell.run(
+                "env",
+                "-i",
+                "--chdir=" + directory,
+                java(home),
+                "@" + home.resolve("jvm.options"),
+                BOTH_COMPILERS,
+                "-XX:-AOTAdapterCaching",
+                "-XX:-AOTStubCaching",
+                "-XX:AOTCacheOutput=" + cache,
+                "-cp",
+                jar(home).toString(),
+                "io.keptlog.training.TrainingRun",
+                "10",
+                "single");
+        var command = new ArrayList<>(imageCommand("ENTRYPOINT", cache));
+        // The JVM then refuses to start without the cache, in which case a test would measure another server.
+        command.add(command.indexOf("-jar"), "-XX:AOTMode=on");
+        return command;
+    }
+
+    private static List<String> imageCommand(String instruction, Path cache) throws IOException {
         Path home = Tarball.home();
         String list = Pattern.compile("(?m)^ *" + instruction + " (\\[.*])$")
                 .matcher(Files.readString(Path.of("Dockerfile")))
@@ -107,11 +143,9 @@ public final class UnpackedJar {
                 .map(word -> word.startsWith("@")
                         ? word.replace("@/app", "@" + home)
                         : word.replace("/app/", home + "/app/")
-                                .replaceAll("AOTCache=\\S+", "AOTCache=" + cache(home))
+                                .replaceAll("AOTCache=\\S+", "AOTCache=" + cache)
                                 .replace("/opt/jre/bin/java", java(home)))
-                // The package's runtime may lack the second compiler, whose memory the image's server must have room
-                // for.
-                .flatMap(word -> word.startsWith("@") ? Stream.of(word, "-XX:TieredStopAtLevel=4") : Stream.of(word))
+                .flatMap(word -> word.startsWith("@") ? Stream.of(word, BOTH_COMPILERS) : Stream.of(word))
                 .toList();
     }
 }
