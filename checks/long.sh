@@ -244,7 +244,7 @@ draw() {
 }
 
 # The deadline only ends a step that hangs. It leaves room for a slow machine, and for the first installation of a tool.
-deadline_seconds() { size $(((10 + 2 * budget) * 60)) $(((120 + 6 * minutes) * 60)); }
+deadline_seconds() { size $(((15 + 3 * budget) * 60)) $(((120 + 6 * minutes) * 60)); }
 
 # step NAME COMMAND…
 step() {
