@@ -5,8 +5,10 @@ import asyncio
 import contextlib
 import random
 import socket
+import sys
 import threading
 import time
+import weakref
 
 import pytest
 from support import PATIENCE, eventually, in_state, working
@@ -117,6 +119,67 @@ def test_a_time_limit_interrupts_a_plain_handler_and_its_cleanup_runs(keptlog_se
     assert "in deaf\n" in caplog.text
 
 
+def drop_an_object(wait):
+    class Finalized:
+        def __del__(self):
+            wait()
+
+    Finalized()
+
+
+def drop_a_weakly_referenced_object(wait):
+    weakref.finalize(threading.Event(), wait)
+
+
+def drop_a_generator(wait):
+    def rows():
+        try:
+            yield
+        finally:
+            wait()
+
+    next(rows())
+
+
+@pytest.fixture
+def discarded(monkeypatch):
+    """The classes of the exceptions that the program's own `sys.unraisablehook` has got."""
+    classes = []
+    monkeypatch.setattr(sys, "unraisablehook", lambda unraisable: classes.append(unraisable.exc_type))
+    return classes
+
+
+@pytest.mark.parametrize("drop", [drop_an_object, drop_a_weakly_referenced_object, drop_a_generator])
+def test_an_interruption_that_ends_in_a_finalizer_comes_again(keptlog_server, short_grace, discarded, drop):
+    queue, caught = keptlog.Queue("jobs"), []
+
+    @queue.task(time_limit=0.1, max_deliveries=1)
+    def hang():
+        with pytest.raises(keptlog.Interrupted) as raised:
+            drop(lambda: time.sleep(PATIENCE))
+            time.sleep(PATIENCE)
+        caught.append(raised.type)
+
+    with working(queue):
+        assert "time limit" in in_state(hang.send(), "dead").reason
+
+    assert caught == discarded == [keptlog.Interrupted]
+
+
+@pytest.mark.parametrize("drop", [drop_an_object, drop_a_weakly_referenced_object, drop_a_generator])
+def test_a_handler_whose_finalizer_was_interrupted_has_stopped_even_if_it_returns(monkeypatch, discarded, drop):
+    monkeypatch.setattr(_stops, "GRACE_SECONDS", 0)
+    stop = _stops.Stop(_stops.interrupter_of_this_thread())
+    control = threading.Thread(target=stop.request, args=(True,))
+
+    def handler():
+        drop(lambda: (control.start(), control.join(PATIENCE), time.sleep(PATIENCE)))
+        return "half"
+
+    assert (stop.guard(handler)(), discarded) == ("half", [keptlog.Interrupted])
+    assert stop.is_noticed and stop.has_raised
+
+
 def test_drain_interrupts_a_handler_in_the_tests_thread(keptlog_server, queue, short_grace):
     woke = []
     job = queue.task(name="t", time_limit=0.1, max_deliveries=1)(lambda: woke.append(time.sleep(PATIENCE))).send()
@@ -165,7 +228,7 @@ def test_an_interruption_leaves_the_librarys_shared_state_whole(keptlog_server, 
     eventually(lambda: (batcher._requests, batcher._in_flight) == (0, 0))
 
 
-def test_an_interruption_never_arrives_outside_the_users_code(monkeypatch):
+def test_an_interruption_never_arrives_outside_the_users_code(monkeypatch, discarded):
     monkeypatch.setattr(_stops, "GRACE_SECONDS", 0)
     current, finished, noticed = [], threading.Event(), 0
 
@@ -195,7 +258,10 @@ def test_an_interruption_never_arrives_outside_the_users_code(monkeypatch):
                 result = None
             # An exception that was still pending would now fail the test.
             time.sleep(0)
-            assert (result is None, steps_under_way) == (stop.is_noticed, [])
+            # The collector can run the finalizers of earlier tests' objects inside the handler.
+            was_hit = result is None or keptlog.Interrupted in discarded
+            assert (was_hit, steps_under_way) == (stop.is_noticed, [])
+            discarded.clear()
             noticed += stop.is_noticed
     finally:
         finished.set()

@@ -3,7 +3,7 @@
 
 Python raises such an exception wherever the thread happens to be. So the thread is exposed to it only while it runs the
 handler's own code, and it changes that state under the lock that the raising thread holds. A job gets one exception at
-most, so the code that deals with it cannot be hit by another.
+most, so the code that deals with it cannot be hit by another. If Python discards it in a finalizer, it comes again.
 """
 
 import asyncio
@@ -37,6 +37,7 @@ class Stop:
 
     is_requested = False
     has_raised = False
+    _can_raise = True
     _was_seen = False
     _has_missed = False
     """Whether the exception has arrived only after the handler had returned."""
@@ -47,7 +48,7 @@ class Stop:
 
     def __init__(self, interrupter: Interrupter) -> None:
         self._interrupter = interrupter
-        # The exception may keep the handler's thread from releasing the lock. Only that thread needs it afterwards.
+        # The exception may keep the handler's thread from releasing the lock, so `enforce` never waits for it.
         self._lock = threading.RLock()
 
     @property
@@ -68,13 +69,15 @@ class Stop:
 
     def enforce(self) -> None:
         """Cancels or interrupts the handler if its time has come. Call it several times a second."""
-        if self.is_requested and not self.has_raised:
-            with self._lock:
+        if self.is_requested and self._can_raise and self._lock.acquire(blocking=False):
+            try:
                 is_due = time.monotonic() >= self._raise_at
                 if self._coroutine is not None and (is_due or self._cancels_at_once):
                     self._coroutine.get_loop().call_soon_threadsafe(self._cancel)
                 elif is_due:
                     self._interrupter(self._may_raise)
+            finally:
+                self._lock.release()
 
     def guard(self, function: Callable[..., Any], cancels_at_once: bool = True) -> Callable[..., Any]:
         """Returns the user's function in a form that can be stopped. A plain one must run in the handler's thread."""
@@ -114,14 +117,16 @@ class Stop:
 
     def _cancel(self) -> None:
         """Runs on the coroutine's loop, so the handler has either returned or waits at an `await`."""
-        if self._coroutine is not None and not self.has_raised:
-            self.has_raised = True
+        if self._coroutine is not None and self._can_raise:
+            self.has_raised, self._can_raise = True, False
             self._coroutine.cancel()
 
     def _may_raise(self) -> bool:
-        if self.has_raised or not self._is_exposed:
+        if not self._can_raise or not self._is_exposed:
             return False
-        self.has_raised = True
+        if not isinstance(sys.unraisablehook, _UnraisableHook):
+            sys.unraisablehook = _UnraisableHook(sys.unraisablehook)
+        self.has_raised, self._can_raise = True, False
         return True
 
     def _expose(self) -> None:
@@ -138,6 +143,26 @@ class Stop:
             _set_pending_exception(threading.get_ident(), None)
 
 
+class _UnraisableHook:
+    """Wraps the program's `sys.unraisablehook`, so that an interruption comes again if Python has discarded it.
+
+    Python discards an exception that leaves a finalizer, such as `__del__`, which can run at any line of a handler.
+    """
+
+    def __init__(self, wrapped: Callable[[sys.UnraisableHookArgs], object]) -> None:
+        self._wrapped = wrapped
+
+    def __call__(self, unraisable: sys.UnraisableHookArgs) -> None:
+        try:
+            self._wrapped(unraisable)
+        finally:
+            if unraisable.exc_type is Interrupted and (stop := getattr(_this_thread, "stop", None)):
+                # The finalizer may have had work to do, so the job is not done even if the handler returns.
+                stop._was_seen = True
+                # This must be the last step, because Python would also discard an exception that arrived in this hook.
+                stop._can_raise = True
+
+
 @contextlib.contextmanager
 def shielded() -> Iterator[None]:
     """Delays a handler's interruption while the library changes state that other jobs share."""
@@ -145,8 +170,8 @@ def shielded() -> Iterator[None]:
     if stop is None or not stop._is_exposed:
         yield
         return
-    stop._shield()
     try:
+        stop._shield()
         yield
     finally:
         stop._expose()
